@@ -115,7 +115,7 @@ func (s *Searchers) write(m *Machine, chance *rand.Rand, then func(acknowledged 
 	if len(commands) > 1 {
 		commands = slices.Concat([][]string{{"MULTI"}}, commands, [][]string{{"EXEC"}})
 	}
-	w.sendPipeline(m, [][]string{asOneCommand(commands, nil)}, func(replies []string) {
+	w.sendPipeline(m, [][]string{asOneCommand(commands)}, func(replies []string) {
 		lost := replies == nil || strings.HasPrefix(replies[0], "-UNCERTAIN")
 		refused := !lost && (pipeline.Repeatable([]byte(replies[0])) || strings.HasPrefix(replies[0], "-OOM"))
 		if !lost && !refused && hasError(replies[0]) {

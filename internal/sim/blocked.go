@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/redis/request"
-	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/serving/blocking"
 	"github.com/quorddb/quord/internal/serving/fanout"
 )
@@ -27,23 +26,14 @@ func (o *op) unserved() bool {
 // await sends a command that waits for data. After its timeout the call has no reply, like a command that was not executed: the data may have
 // been promised to another client.
 func (m *Machine) await(c *Call, args []string) *Call {
-	c.p, c.name, c.Begun, c.req = m.proc, [][]string{args}, m.w.now, &request.Request{}
-	m.execute(func(client *fanout.Client) {
+	return m.call(c, args, func(client *fanout.Client) ([]byte, error) {
 		client.Database = Command(args...).Database
 		reply, err := new(blocking.Taker).Take(client, plainSession{}, toBytes(args), longestWait)
-		switch {
-		case err == nil:
-			c.req.Replies = [][]byte{reply}
-		case errors.Is(err, blocking.ErrTimeout), errors.As(err, &c.req.Failure):
-		default:
-			c.req.Replies = [][]byte{resp.AppendError(nil, err.Error())}
+		if errors.Is(err, blocking.ErrTimeout) {
+			return nil, nil
 		}
-		c.ends++
-	}, func(ended bool) {
-		c.gone, c.Took = !ended, m.w.now-c.Begun
-		c.then(c)
+		return reply, err
 	})
-	return c
 }
 
 // plainSession is the blocking.Session of a client with all rights and without settings.

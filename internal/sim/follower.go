@@ -188,7 +188,7 @@ func (f *follower) bank(chance *rand.Rand) {
 		case 1:
 			commands = [][]string{{"MULTI"}, {"APPEND", diary, amount}, {"PEXPIRE", diary, strconv.Itoa(1 + chance.IntN(1000)), "NX"}}
 		}
-		f.send(m, asOneCommand(append(commands, []string{"EXEC"}), nil), func() { f.bank(chance) })
+		f.send(m, asOneCommand(append(commands, []string{"EXEC"})), func() { f.bank(chance) })
 	})
 }
 

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"errors"
 	"iter"
 	"math/rand/v2"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/serving/fanout"
 	"github.com/quorddb/quord/internal/serving/pipeline"
 )
@@ -56,6 +58,25 @@ func (m *Machine) execute(command func(c *fanout.Client), then func(ended bool))
 	h.p.hosts = append(h.p.hosts, h)
 	h.p.post(h.resume)
 	return h
+}
+
+// call is like execute for a command with a reply, which it passes to c. A nil reply means that the command was not executed.
+func (m *Machine) call(c *Call, args []string, command func(c *fanout.Client) ([]byte, error)) *Call {
+	c.p, c.name, c.Begun, c.req = m.proc, [][]string{args}, m.w.now, &request.Request{}
+	m.execute(func(client *fanout.Client) {
+		reply, err := command(client)
+		if err != nil && !errors.As(err, &c.req.Failure) {
+			reply = resp.AppendError(nil, err.Error())
+		}
+		if reply != nil {
+			c.req.Replies = [][]byte{reply}
+		}
+		c.ends++
+	}, func(ended bool) {
+		c.gone, c.Took = !ended, m.w.now-c.Begun
+		c.tell()
+	})
+	return c
 }
 
 // resume runs the command until its next wait.

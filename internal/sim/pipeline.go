@@ -12,6 +12,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/redis/script"
 	"github.com/quorddb/quord/internal/serving/pipeline"
+	"github.com/quorddb/quord/internal/serving/watching"
 )
 
 // Pipeline is a sequence of commands on any keys that a client sends to one process together. It executes them with the
@@ -43,10 +44,8 @@ func (m *Machine) Plan(commands [][]string) *Pipeline { return m.PlanAttempt(0, 
 
 // PlanAttempt is like Plan for a connection whose writes belong to an attempt.
 func (m *Machine) PlanAttempt(attempt uint32, commands [][]string) *Pipeline {
-	q := &Pipeline{p: m.proc, conn: pipeline.Connection{Attempt: attempt}}
-	q.plan = pipeline.New(q)
+	q := m.newPipeline(attempt)
 	slots := q.Slots()
-	q.plan.Begin(slots, &q.conn)
 	for _, args := range commands {
 		line := strings.Join(args, " ")
 		m.w.note('P', m.index, len(args), []byte(line))
@@ -73,6 +72,31 @@ func (m *Machine) PlanAttempt(attempt uint32, commands [][]string) *Pipeline {
 		}
 		q.calls = append(q.calls, call)
 	}
+	return q
+}
+
+// planExec plans the EXEC of a transaction in database 0. commands are those from MULTI to EXEC.
+func (m *Machine) planExec(commands [][]string, watched *watching.Keys) *Pipeline {
+	q := m.newPipeline(0)
+	exec, size := watching.NewExec(q.Slots(), len(commands)), 0
+	for _, args := range commands[1 : len(commands)-1] {
+		line, cmd := strings.Join(args, " "), Command(args...)
+		m.w.note('P', m.index, len(args), []byte(line))
+		exec.Add(cmd.Spec, 0, cmd.Args)
+		size += len(line)
+	}
+	exec.Watch(watched, q.Slots().Layout())
+	q.calls = []pipeline.Call{-1}
+	if exec.Tablet() != pipeline.Several || q.plan.Rules().Coordinator {
+		q.calls[0] = q.plan.AddTransaction(exec.Tablet(), request.NewCommand(exec.Args()...), exec.Content.Commands, size, pipeline.Options{})
+	}
+	return q
+}
+
+func (m *Machine) newPipeline(attempt uint32) *Pipeline {
+	q := &Pipeline{p: m.proc, conn: pipeline.Connection{Attempt: attempt}}
+	q.plan = pipeline.New(q)
+	q.plan.Begin(q.Slots(), &q.conn)
 	return q
 }
 

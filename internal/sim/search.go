@@ -5,13 +5,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/redis/search/schema"
+	"github.com/quorddb/quord/internal/serving/definitions"
 	"github.com/quorddb/quord/internal/serving/fanout"
 	"github.com/quorddb/quord/internal/serving/gather"
-	"github.com/quorddb/quord/internal/serving/pipeline"
 )
 
 // searchRoom is the memory for the rows of a search, in bytes.
@@ -66,16 +65,12 @@ func (s *Search) Over() bool { return s.host.over }
 
 // ChangeIndexes sends a command that changes the definitions of the indexes, such as FT.CREATE.
 func (m *Machine) ChangeIndexes(args ...string) *Call {
-	return m.ChangeTogether(request.NewCommand(toBytes(append([]string{"_index"}, args...))...))
+	return m.call(&Call{}, args, func(c *fanout.Client) ([]byte, error) { return definitions.ChangeIndexes(c, toBytes(args)) })
 }
 
-// ChangeTogether sends a write without keys that changes all tablets in one step, like a session. It is not sent again after request.Moved.
+// ChangeTogether sends a write without keys that changes all tablets in one step.
 func (m *Machine) ChangeTogether(cmd request.Command) *Call {
-	r := &request.Request{TabletEnd: slot.Count, Layout: request.AnyLayout, Write: true, Commands: []request.Command{cmd}}
-	if slots := m.proc.core.Slots(); slots.Len() > 1 {
-		pipeline.AimAtCoordinator(r, slots)
-	}
-	return m.Submit(r)
+	return m.call(&Call{}, []string{cmd.Spec.Name}, func(c *fanout.Client) ([]byte, error) { return fanout.ChangeTogether(c.Host, cmd) })
 }
 
 func toBytes(args []string) [][]byte {

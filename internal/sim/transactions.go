@@ -7,7 +7,9 @@ import (
 
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/serving/fanout"
 	"github.com/quorddb/quord/internal/serving/pipeline"
+	"github.com/quorddb/quord/internal/serving/watching"
 	"github.com/quorddb/quord/internal/sim/serial"
 )
 
@@ -64,53 +66,60 @@ func (t *Transactions) execute(m *Machine, o *serial.Op, then func()) {
 		then()
 	}
 	if o.Watch == nil {
-		t.w.sendPipeline(m, [][]string{asOneCommand(o.Commands, nil)}, end)
+		t.w.sendPipeline(m, [][]string{asOneCommand(o.Commands)}, end)
 		return
 	}
-	var commands [][]string
-	layout, ask, tokens := m.proc.core.Slots().Layout(), "_versions", m.proc.core.Rules().WatchTokens
-	if tokens {
-		ask = "_watch"
-	}
-	for _, key := range o.Watch {
-		commands = append(commands, []string{ask, key}, []string{"GET", key})
-	}
-	t.w.sendPipeline(m, commands, func(replies []string) {
-		var watched []eval.WatchedKey
-		var values []string
-		for i, reply := range replies {
-			v, _, _ := resp.Parse([]byte(reply)) // the plan has built it
-			switch {
-			case reply[0] == '-':
-				end(replies[:i+1])
-				return
-			case i%2 == 0 && tokens:
-				watched = append(watched, eval.WatchedKey{Key: []byte(o.Watch[i/2]), Token: v.Elems[0].Text})
-			case i%2 == 0:
-				version, _ := resp.ParseInt(v.Elems[0].Text)
-				watched = append(watched, eval.WatchedKey{Key: []byte(o.Watch[i/2]), Version: uint64(version)})
-			default:
-				values = append(values, serial.Text(v))
-			}
-		}
-		if replies == nil || m.proc == nil {
-			end(nil)
+	m.watch(o.Watch, func(watched *watching.Keys, failure []string) {
+		if watched == nil || m.proc == nil {
+			end(failure)
 			return
 		}
-		for i := 0; i < len(watched) && !tokens && m.proc.core.Slots() != nil && m.proc.core.Slots().Layout().MovesBegun() > 0; i++ {
-			watched[i].Mark = layout.Mark(0, watched[i].Key)
+		var reads [][]string
+		for _, key := range o.Watch {
+			reads = append(reads, []string{"GET", key})
 		}
-		o.Watched(values)
-		t.w.sendPipeline(m, [][]string{asOneCommand(o.Commands, watched)}, end)
+		t.w.sendPipeline(m, reads, func(replies []string) {
+			var values []string
+			for i, reply := range replies {
+				if reply[0] == '-' {
+					end(replies[:i+1])
+					return
+				}
+				v, _, _ := resp.Parse([]byte(reply)) // the plan has built it
+				values = append(values, serial.Text(v))
+			}
+			if replies == nil || m.proc == nil || m.proc.core.Slots() == nil {
+				end(nil)
+				return
+			}
+			o.Watched(values)
+			t.w.awaitReplies(m.planExec(o.Commands, watched), o.Commands, end)
+		})
+	})
+}
+
+// watch executes WATCH in database 0. After a failure it calls then with nil, and with the error reply unless the process has ended.
+func (m *Machine) watch(keys []string, then func(watched *watching.Keys, failure []string)) {
+	var watched watching.Keys
+	var err error
+	m.execute(func(c *fanout.Client) { err = watched.Add(c, toBytes(keys), func([]byte) error { return nil }) }, func(ended bool) {
+		switch {
+		case !ended:
+			then(nil, nil)
+		case err != nil:
+			then(nil, []string{string(resp.AppendError(nil, err.Error()))})
+		default:
+			then(&watched, nil)
+		}
 	})
 }
 
 // asOneCommand returns the only command, or the internal command for those between MULTI and EXEC.
-func asOneCommand(commands [][]string, watched []eval.WatchedKey) (args []string) {
+func asOneCommand(commands [][]string) (args []string) {
 	if len(commands) == 1 {
 		return commands[0]
 	}
-	tx, write := eval.Transaction{Watched: watched}, false
+	tx, write := eval.Transaction{}, false
 	for _, words := range commands[1 : len(commands)-1] {
 		cmd := Command(words...)
 		tx.Commands, write = append(tx.Commands, eval.Command{Args: cmd.Args}), write || cmd.Spec.IsWrite()
@@ -123,7 +132,11 @@ func asOneCommand(commands [][]string, watched []eval.WatchedKey) (args []string
 
 // sendPipeline executes a pipeline, and calls then with its replies, or with nil if the process has ended.
 func (w *World) sendPipeline(m *Machine, commands [][]string, then func(replies []string)) {
-	q := m.Plan(commands)
+	w.awaitReplies(m.Plan(commands), commands, then)
+}
+
+// awaitReplies is like sendPipeline for commands that are planned.
+func (w *World) awaitReplies(q *Pipeline, commands [][]string, then func(replies []string)) {
 	q.Send()
 	var await func()
 	await = func() {

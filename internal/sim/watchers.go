@@ -8,9 +8,9 @@ import (
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/command"
-	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/serving/watching"
 )
 
 // watcher is a client that watches keys which nobody else uses. So it knows the right reply to each EXEC: null if it has changed the key
@@ -69,18 +69,36 @@ func (c *watcher) begin() {
 	r := c.draw()
 	r.moves = m.proc.core.Slots().Layout().MovesBegun()
 	c.t.watchedKeys += 2
-	c.step(r, r.before, func(string) { c.watch(r) })
+	c.step(r, c.sending(r.before), func(string) { c.watch(r) })
 }
 
 // watch goes on with WATCH. As in a session, the earlier commands have their replies.
 func (c *watcher) watch(r *watchRound) {
-	c.step(r, [][]string{{"_watch", r.key}}, func(reply string) {
-		v, _, _ := resp.Parse([]byte(reply)) // the plan has built it
-		exec := asOneCommand(r.queued, []eval.WatchedKey{{Key: []byte(r.key), Token: v.Elems[0].Text}})
-		c.step(r, r.between, func(string) {
-			c.step(r, [][]string{exec}, func(reply string) { c.judge(r, reply) })
+	var watched *watching.Keys
+	watch := func(m *Machine, then func([]string)) {
+		m.watch([]string{r.key}, func(keys *watching.Keys, failure []string) {
+			if watched = keys; keys == nil {
+				then(failure)
+			} else {
+				then([]string{"+OK\r\n"})
+			}
+		})
+	}
+	exec := func(m *Machine, then func([]string)) {
+		c.t.w.awaitReplies(m.planExec(r.queued, watched), r.queued, then)
+	}
+	c.step(r, watch, func(string) {
+		c.step(r, c.sending(r.between), func(string) {
+			c.step(r, exec, func(reply string) { c.judge(r, reply) })
 		})
 	})
+}
+
+// sender sends commands to a machine, and calls then with their replies, or with nil if its process has ended.
+type sender func(m *Machine, then func(replies []string))
+
+func (c *watcher) sending(commands [][]string) sender {
+	return func(m *Machine, then func([]string)) { c.t.w.sendPipeline(m, commands, then) }
 }
 
 // judge checks the reply to EXEC, and ends the round.
@@ -89,14 +107,14 @@ func (c *watcher) judge(r *watchRound, reply string) {
 	if resp.IsNullArray([]byte(reply)) != r.changes {
 		c.t.w.violate("EXEC of %v answers %q after %v and %v", r.queued[1], reply, r.before, r.between)
 	}
-	c.step(r, [][]string{{"DEL", r.key}}, func(string) {
+	c.step(r, c.sending([][]string{{"DEL", r.key}}), func(string) {
 		c.t.watchedKeys -= 2
 		c.begin()
 	})
 }
 
 // step sends commands to any node after a pause, and calls then with the last reply. A failure ends the round instead.
-func (c *watcher) step(r *watchRound, commands [][]string, then func(reply string)) {
+func (c *watcher) step(r *watchRound, send sender, then func(reply string)) {
 	w := c.t.w
 	w.after(between(c.chance, 0, between(c.chance, 0, sec)), func() {
 		m := w.serving(c.chance)
@@ -105,7 +123,7 @@ func (c *watcher) step(r *watchRound, commands [][]string, then func(reply strin
 			return
 		}
 		c.t.busy++
-		c.t.w.sendPipeline(m, commands, func(replies []string) {
+		send(m, func(replies []string) {
 			c.t.busy--
 			if replies != nil && !slices.ContainsFunc(replies, func(reply string) bool { return reply[0] == '-' }) {
 				then(replies[len(replies)-1])

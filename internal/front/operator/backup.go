@@ -103,12 +103,12 @@ func (c call) cut(backup uint64, out []byte) []byte {
 func (c call) awaitCut(question request.Command) (answer admin.Cut, err error) {
 	ticker := time.NewTicker(askCutEvery)
 	defer ticker.Stop()
-	for {
-		r := fanout.About(c.cfg.Fanout.Tablets()[0], false, question)
-		c.cfg.Fanout.AskLeaders([]*request.Request{r})
-		reply, problem := fanout.Answer(r)
-		if problem != "" {
-			return answer, Refusal(problem)
+	for h := c.cfg.NewHost(); ; {
+		r := fanout.About(h.Slots().At(0), false, question)
+		fanout.AskLeaders(h, r)
+		reply, err := fanout.Reply(r)
+		if err != nil {
+			return answer, Refusal(err.Error())
 		}
 		if encoded, _, err := resp.BulkAt(reply); err == nil && len(encoded) > 0 {
 			err = json.Unmarshal(encoded, &answer)

@@ -14,6 +14,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/history"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/serving/cut"
+	"github.com/quorddb/quord/internal/serving/fanout"
 	"github.com/quorddb/quord/internal/serving/feed"
 )
 
@@ -82,10 +83,11 @@ func (c call) quordChanges(args [][]byte, out []byte) []byte {
 	if err != nil {
 		return resp.AppendError(out, "ERR "+err.Error())
 	}
+	h := c.cfg.NewHost()
 	for pause, end := leastPoll, time.Now().Add(block); ; {
 		r := feed.New(cursor, pattern)
-		for reads := r.Requests(c.cfg.Fanout.Slots()); len(reads) > 0; reads = r.Requests(c.cfg.Fanout.Slots()) {
-			c.cfg.Fanout.AskLeaders(reads)
+		for reads := r.Requests(h.Slots()); len(reads) > 0; reads = r.Requests(h.Slots()) {
+			fanout.AskLeaders(h, reads...)
 			r.Ended(reads)
 		}
 		if problem := c.recheck(); problem != "" { // after the read, which may have waited for a leader

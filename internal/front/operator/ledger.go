@@ -70,9 +70,13 @@ func (c call) quordLedger(args [][]byte, out []byte) []byte {
 // askLedger sends a read to the tablet of its first argument. problem is the text of an error, or empty.
 func (c call) askLedger(name string, args ...[]byte) (reply []byte, problem string) {
 	cmd := request.NewCommand(slices.Insert(args, 0, []byte(name))...)
-	return fanout.Answer(c.cfg.Fanout.AskOne(func(slots *slot.Map) *request.Request {
+	reply, err := fanout.Reply(fanout.AimOne(c.cfg.NewHost(), func(slots *slot.Map) *request.Request {
 		return fanout.AboutKeys(slots, slots.TabletOf(0, cmd.Args[1]), false, cmd)
 	}))
+	if err != nil {
+		return nil, err.Error()
+	}
+	return reply, ""
 }
 
 func (c call) listLedgers(ctx context.Context) (admin.Ledgers, error) {

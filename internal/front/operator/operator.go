@@ -20,8 +20,9 @@ import (
 
 // Config is what an Operator needs of its host.
 type Config struct {
-	Node   Node
-	Fanout fanout.Fanout
+	Node Node
+	// NewHost returns a host that blocks the calling goroutine while it waits for tablets.
+	NewHost func() fanout.Host
 	// NodeID returns the identifier of this node.
 	NodeID func() string
 	// Timeout bounds a command, unless it may take hours. Stopping ends those.

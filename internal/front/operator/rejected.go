@@ -29,7 +29,7 @@ func (c call) quordHints(args [][]byte, out []byte) []byte {
 	if err := c.cfg.Node.Format().Require(format.AlwaysWritable, "a list of hints"); err != nil {
 		return resp.AppendError(out, "ERR "+err.Error())
 	}
-	tablets, serial := c.cfg.Fanout.Tablets(), int64(0)
+	tablets, serial := fanout.Tablets(c.cfg.NewHost().Slots()), int64(0)
 	if len(args) == 4 {
 		tablet, isTablet := resp.ParseInt(args[2])
 		at := slices.IndexFunc(tablets, func(t slot.Range) bool { return int64(t.Tablet()) == tablet })
@@ -51,15 +51,7 @@ func (c call) quordHints(args [][]byte, out []byte) []byte {
 
 // askTablet sends a command without keys to the tablet with a first slot, which stays its first one in splits.
 func (c call) askTablet(tablet uint32, write bool, cmd request.Command) (reply []byte, err error) {
-	r := c.cfg.Fanout.AskOne(func(slots *slot.Map) *request.Request { return fanout.About(slots.Range(tablet), write, cmd) })
-	if r.Failure != nil {
-		return nil, r.Failure
-	}
-	reply, problem := fanout.Answer(r)
-	if problem != "" {
-		return nil, errors.New(problem)
-	}
-	return reply, nil
+	return fanout.Reply(fanout.AimOne(c.cfg.NewHost(), func(slots *slot.Map) *request.Request { return fanout.About(slots.Range(tablet), write, cmd) }))
 }
 
 // listRejected returns the first page that the tablets have. That of the first tablet begins after a serial.

@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -9,6 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/duration"
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/serving/fanout"
@@ -124,29 +126,24 @@ func (c call) setReplaceAfter(ctx context.Context, value []byte, dryRun bool) (s
 // setTime sets the time of all tablets to the clocks of their replicas, a group of tablets at a time. If a tablet
 // fails, it continues with the others until ctx ends.
 func (c call) setTime(ctx context.Context) (string, error) {
-	done, farthest, first := 0, int64(0), ""
-	tablets := c.cfg.Fanout.EachTablet(c.cfg.Fanout.Tablets(), true, request.NewCommand([]byte("_settime")), func(ended []*request.Request) bool {
+	var first error
+	h, done, farthest := c.cfg.NewHost(), 0, int64(0)
+	tablets := fanout.Each(h, fanout.Tablets(h.Slots()), request.NewCommand(command.SetTime()...), func(ended []*request.Request) bool {
 		for _, r := range ended {
-			reply, problem := fanout.Answer(r)
-			if problem == "" {
-				ahead, _, err := resp.IntAt(reply)
-				if err == nil {
-					done++
-					if max(ahead, -ahead) > max(farthest, -farthest) {
-						farthest = ahead
-					}
-					continue
-				}
-				problem = fmt.Sprintf("ERR internal error: a tablet answered %.64q", reply)
+			ahead, err := fanout.Parse(r, command.ParseInteger)
+			if err != nil {
+				first = cmp.Or(first, err)
+				continue
 			}
-			if first == "" {
-				first = problem
+			done++
+			if max(ahead, -ahead) > max(farthest, -farthest) {
+				farthest = ahead
 			}
 		}
-		return first == "" || ctx.Err() == nil
+		return first == nil || ctx.Err() == nil
 	})
-	if first != "" {
-		return "", fmt.Errorf("the time of %d of %s was set; the first of the others answered: %s", done, tabletsText(tablets), first)
+	if first != nil {
+		return "", fmt.Errorf("the time of %d of %s was set; the first of the others answered: %v", done, tabletsText(tablets), first)
 	}
 	return fmt.Sprintf("the time of %s was set; it was up to %s", tabletsText(done), admin.FormatAhead(farthest)), nil
 }
@@ -156,7 +153,7 @@ func (c call) setTimeDryRun(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("would set the time of %s anew; it is up to %s", tabletsText(len(c.cfg.Fanout.Tablets())), admin.FormatAhead(status.Time.AheadMillis)), nil
+	return fmt.Sprintf("would set the time of %s anew; it is up to %s", tabletsText(c.cfg.NewHost().Slots().Len()), admin.FormatAhead(status.Time.AheadMillis)), nil
 }
 
 // tabletsText returns a number of tablets with its noun.

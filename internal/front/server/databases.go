@@ -1,11 +1,9 @@
 package server
 
 import (
-	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
-	"github.com/quorddb/quord/internal/serving/fanout"
 )
 
 // selectDB implements SELECT index.
@@ -23,18 +21,4 @@ func (c *session) command(args ...[]byte) request.Command {
 	cmd := request.NewCommand(args...)
 	cmd.Database, cmd.RESP3 = uint8(c.database.Load()), c.proto == 3
 	return cmd
-}
-
-// appendAnswer appends the only reply of an ended request, or its error.
-func appendAnswer(out []byte, r *request.Request) []byte {
-	reply, problem := fanout.Answer(r)
-	if problem != "" {
-		return resp.AppendError(out, problem)
-	}
-	return append(out, reply...)
-}
-
-// changeAll is fanout.ChangeEach with a reply.
-func (c *session) changeAll(cmd request.Command, all []slot.Range, done string, out []byte) []byte {
-	return c.appendOK(out, fanout.ChangeEach(c.besideLoop(), all, cmd, done))
 }

@@ -6,9 +6,9 @@ import (
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
-	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/serving/pipeline"
+	"github.com/quorddb/quord/internal/serving/watching"
 )
 
 // EXEC sends the queued commands to their tablet, or to the coordinator, as one internal command (eval.Transaction). If all of them are for
@@ -33,7 +33,7 @@ func (c *session) planExec(b *batch, k *call) {
 	case t.refused:
 		b.inline = resp.AppendError(b.inline, errDiscarded)
 		return
-	case len(t.queue)+len(t.watched) == 0:
+	case len(t.queue)+t.watched.Len() == 0:
 		b.inline = resp.AppendArray(b.inline, 0)
 		return
 	}
@@ -47,8 +47,7 @@ func (c *session) planExec(b *batch, k *call) {
 			return
 		}
 	}
-	p := execPlan{slots: b.slots, database: uint8(c.database.Load())}
-	p.content.Commands = make([]eval.Command, 0, len(t.queue))
+	p := execPlan{Exec: watching.NewExec(b.slots, len(t.queue)), database: uint8(c.database.Load())}
 	var o pipeline.Options // the leader executes transactions
 	for i := range t.queue {
 		p.add(&t.queue[i])
@@ -60,26 +59,16 @@ func (c *session) planExec(b *batch, k *call) {
 			c.noteReads(b, t.queue[i].entry.spec, t.queue[i].args)
 		}
 	}
-	for w, then := range t.watched {
-		key := []byte(w.key)
-		if c.srv.backend.Slots().Layout().MovesBegun() == 0 {
-			then.mark = 0
-		}
-		p.content.Watched = append(p.content.Watched, eval.WatchedKey{Key: key, Database: w.database, Token: then.token, Version: then.version, Mark: then.mark})
-		p.needs(w.database, key)
+	p.Watch(&t.watched, c.srv.backend.Slots().Layout())
+	if p.Tablet() == pipeline.Several && !b.plan.Rules().Coordinator {
+		b.inline = resp.AppendError(b.inline, errCrossSlot)
+		return
 	}
-	if p.scattered {
-		if !b.plan.Rules().Coordinator {
-			b.inline = resp.AppendError(b.inline, errCrossSlot)
-			return
-		}
-		p.tablet = pipeline.Several
-	}
-	if problem := c.rights.restrictAll(p.content.Commands, &t.size); problem != "" {
+	if problem := c.rights.restrictAll(p.Content.Commands, &t.size); problem != "" {
 		b.inline = resp.AppendError(b.inline, problem)
 		return
 	}
-	cmd := c.command(p.content.Encode(p.write)...)
+	cmd := c.command(p.Args()...)
 	k, ok := c.pass(b, k, cmd.Spec, cmd.Args)
 	if !ok {
 		return
@@ -94,7 +83,7 @@ func (c *session) planExec(b *batch, k *call) {
 		k.args = t.queue[0].args // SLOWLOG shows no EXEC, as in Redis
 	}
 	if !p.own {
-		k.kind, k.planned = plannedCall, b.plan.AddTransaction(p.tablet, cmd, p.content.Commands, t.size, o)
+		k.kind, k.planned = plannedCall, b.plan.AddTransaction(p.Tablet(), cmd, p.Content.Commands, t.size, o)
 		return
 	}
 	noLoop := b.caching
@@ -108,7 +97,7 @@ func (c *session) planExec(b *batch, k *call) {
 	}
 	var reply []byte
 	if len(cmd.Args) > emptyTransaction {
-		reply = b.answer(b.plan.AddTransaction(p.tablet, cmd, p.content.Commands, t.size, o), nil)
+		reply = b.answer(b.plan.AddTransaction(p.Tablet(), cmd, p.Content.Commands, t.size, o), nil)
 	}
 	if p.flushes {
 		noteQueuedChanges(c, t.queue, reply)
@@ -116,21 +105,15 @@ func (c *session) planExec(b *batch, k *call) {
 	b.inline = c.execMixed(b, t.queue, reply, b.inline)
 }
 
-// execPlan collects the commands of a transaction for their tablet.
+// execPlan divides the commands of a transaction between their tablet and the session.
 type execPlan struct {
-	slots    *slot.Map
-	content  eval.Transaction
+	watching.Exec
 	database uint8 // of the next command
-	write    bool  // a command writes
 	own      bool  // the session executes a command itself, or waits for the reply because of flushes
 	flushes  bool  // a command changes a whole database
-
-	tablet    uint32 // of all keys
-	known     bool   // there was a key
-	scattered bool   // the keys lie in several tablets
 }
 
-// add adds a queued command. A command on the whole keyspace concerns all tablets.
+// add adds a queued command.
 func (p *execPlan) add(q *queuedCommand) {
 	spec := q.entry.spec
 	switch {
@@ -144,22 +127,7 @@ func (p *execPlan) add(q *queuedCommand) {
 	case spec.IsWrite():
 		p.flushes, p.own = true, true
 	}
-	p.content.Commands = append(p.content.Commands, eval.Command{Args: q.args, Database: p.database})
-	p.write = p.write || spec.IsWrite()
-	if p.slots.Len() == 1 {
-		return
-	}
-	p.scattered = p.scattered || spec.Where == eval.Cluster
-	spec.EachKey(p.database, q.args, func(database uint8, key []byte) bool { p.needs(database, key); return true })
-	if !p.known { // a script, which may use any keys of its tablet
-		p.tablet = pipeline.TabletWithoutKeys(p.slots, request.Command{Args: q.args, Spec: spec, Database: p.database})
-	}
-}
-
-func (p *execPlan) needs(database uint8, key []byte) {
-	tablet := p.slots.TabletOf(database, key)
-	p.scattered = p.scattered || p.known && tablet != p.tablet
-	p.tablet, p.known = tablet, true
+	p.Add(spec, p.database, q.args)
 }
 
 // emitQueue counts the commands of a transaction and shows them to the monitors. reply is the reply to EXEC.

@@ -102,6 +102,14 @@ func (c *session) appendError(out []byte, err error) []byte {
 	return resp.AppendError(out, err.Error())
 }
 
+// appendResult appends the reply of a tablet, or that for an error.
+func (c *session) appendResult(out, reply []byte, err error) []byte {
+	if err != nil {
+		return c.appendError(out, err)
+	}
+	return append(out, reply...)
+}
+
 // appendOK appends OK, or the reply for an error.
 func (c *session) appendOK(out []byte, err error) []byte {
 	if err != nil {

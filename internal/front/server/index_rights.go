@@ -11,6 +11,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/redis/search/catalog"
 	"github.com/quorddb/quord/internal/redis/search/schema"
+	"github.com/quorddb/quord/internal/serving/allkeys"
 )
 
 // As in Redis, a user may use or change an index only if it may read all keys that the index can hold. Anybody with the right to FT.CREATE
@@ -93,7 +94,7 @@ func needsCheck(c *session, queue []queuedCommand) bool {
 // of the session that answers with the error. After an error of checkQueuedChanges, the transaction must not be executed.
 func checkQueuedChanges(c *session, queue []queuedCommand) error {
 	c.task.Leave()
-	indexes, err := readIndexes(c.srv)
+	indexes, err := allkeys.Indexes(c.srv.newHost())
 	if err != nil {
 		return err
 	}

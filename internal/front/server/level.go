@@ -15,7 +15,7 @@ import (
 // connection, then that of the keyspace. A client with a cache or with watched keys reads at the leader: the changes that it is told
 // of, and those that make EXEC fail, are the ones after the state of the leader.
 func (c *session) readLevel(p policy.Policies, spec *eval.Spec, args [][]byte) request.Level {
-	if c.caching != nil || c.transaction.watched != nil {
+	if c.caching != nil || c.transaction.watched.Len() > 0 {
 		return request.Level{}
 	}
 	if spec.AnswersOption > 0 {

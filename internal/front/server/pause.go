@@ -13,6 +13,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/redis/script"
+	"github.com/quorddb/quord/internal/serving/definitions"
 	"github.com/quorddb/quord/internal/serving/fanout"
 )
 
@@ -76,7 +77,7 @@ func (s *Server) mayWrite(spec *eval.Spec, args [][]byte) (writes bool) {
 	case spec.Public().Name == "eval":
 		return !declaresNoWrites(args[1])
 	case spec.Public().Name == "evalsha":
-		text, _ := s.scriptText(args[1])
+		text, _ := definitions.ScriptText(s.newHost(), args[1])
 		return !declaresNoWrites(text)
 	case spec.Public().Name == "fcall":
 		return !s.functionDeclaresNoWrites(args[1])
@@ -94,7 +95,7 @@ func declaresNoWrites(text []byte) bool {
 
 // functionDeclaresNoWrites returns false also if the function is unknown, or if its tablet does not answer.
 func (s *Server) functionDeclaresNoWrites(name []byte) bool {
-	reply, _ := fanout.Answer(s.askSlot(0, request.NewCommand([]byte("_functionread"), []byte("list"))))
+	reply, _ := definitions.ReadFunctions(&fanout.Client{Host: s.newHost()}, []byte("list"))
 	libraries, _, _ := resp.Parse(reply)
 	for _, library := range libraries.Elems {
 		functions, _ := library.Lookup("functions")

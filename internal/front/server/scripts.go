@@ -6,14 +6,13 @@ import (
 	"log/slog"
 	"sync"
 
-	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/front/users"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/redis/script"
-	"github.com/quorddb/quord/internal/serving/fanout"
+	"github.com/quorddb/quord/internal/serving/definitions"
 	"github.com/quorddb/quord/internal/serving/pipeline"
 )
 
@@ -60,105 +59,39 @@ func (b *batch) Effect(words [][]byte) {
 	}
 }
 
-// askHome executes a command in the home of a script.
-func (s *Server) askHome(d script.Digest, cmd request.Command) *request.Request {
-	return s.askSlot(slot.Of(d[:]), cmd)
-}
-
-// askSlot executes a command in the tablet with a slot.
-func (s *Server) askSlot(at uint16, cmd request.Command) *request.Request {
-	for {
-		slots := s.backend.Slots()
-		r := fanout.About(slots.Range(slots.Tablet(at)), cmd.Spec.IsWrite(), cmd)
-		s.fanout.Ask([]*request.Request{r})
-		if s.fanout.Divided(r) == nil {
-			return r
-		}
-	}
-}
-
 // scriptLoad implements SCRIPT LOAD.
 func (c *session) scriptLoad(args [][]byte, out []byte) []byte {
 	// The node may read a failed request after this session has reused its buffer (Backend.Submit).
-	reply, problem := fanout.Answer(c.srv.askHome(script.DigestOf(args[2]), pipeline.LoadScript(bytes.Clone(args[2]))))
-	if problem != "" {
-		return resp.AppendError(out, problem)
+	name, err := definitions.LoadScript(c.srv.newHost(), bytes.Clone(args[2]))
+	if err != nil {
+		return c.appendError(out, err)
 	}
-	return append(out, reply...)
+	return resp.AppendBulk(out, name)
 }
 
 // scriptShow implements SCRIPT SHOW.
 func (c *session) scriptShow(args [][]byte, out []byte) []byte {
-	text, problem := c.srv.scriptText(args[2])
+	text, err := definitions.ScriptText(c.srv.newHost(), args[2])
 	switch {
-	case problem != "":
-		return resp.AppendError(out, problem)
+	case err != nil:
+		return c.appendError(out, err)
 	case text == nil:
 		return resp.AppendError(out, "NOSCRIPT No matching script.")
 	}
 	return resp.AppendBulk(out, text)
 }
 
-// scriptText returns the text of the script with a SHA1, or nil. problem is the text of an error.
-func (s *Server) scriptText(name []byte) (text []byte, problem string) {
-	d, ok := script.ParseDigest(name)
-	if !ok {
-		return nil, ""
-	}
-	reply, problem := fanout.Answer(s.askHome(d, request.NewCommand([]byte("_script"), []byte(d.String()))))
-	text, _, _ = resp.BulkAt(reply) // nil for a null
-	return text, problem
-}
-
 // scriptExists implements SCRIPT EXISTS.
 func (c *session) scriptExists(args [][]byte, out []byte) []byte {
-	known, problem := c.srv.knownScripts(args[2:])
-	if problem != "" {
-		return resp.AppendError(out, problem)
+	known, err := definitions.KnownScripts(c.srv.newHost(), args[2:])
+	if err != nil {
+		return c.appendError(out, err)
 	}
-	out = resp.AppendArray(out, len(args)-2)
-	for _, name := range args[2:] {
-		d, _ := script.ParseDigest(name)
-		out = resp.AppendInt(out, known[d])
+	out = resp.AppendArray(out, len(known))
+	for _, n := range known {
+		out = resp.AppendInt(out, n)
 	}
 	return out
-}
-
-// knownScripts asks the homes of scripts which of them they know: 1 or 0. problem is the text of an error.
-func (s *Server) knownScripts(names [][]byte) (known map[script.Digest]int64, problem string) {
-	slots, of := s.backend.Slots(), map[uint32][]script.Digest{}
-	for _, name := range names {
-		if d, ok := script.ParseDigest(name); ok {
-			home := pipeline.Home(slots, d)
-			of[home] = append(of[home], d)
-		}
-	}
-	var reqs []*request.Request
-	for home, digests := range of {
-		cmd := request.NewCommand([]byte("_knownscripts"))
-		for _, d := range digests {
-			cmd.Args = append(cmd.Args, []byte(d.String()))
-		}
-		reqs = append(reqs, fanout.About(slots.Range(home), false, cmd))
-	}
-	s.fanout.Ask(reqs)
-	known = map[script.Digest]int64{}
-	for _, r := range reqs {
-		if s.fanout.Divided(r) != nil {
-			return s.knownScripts(names)
-		}
-		reply, problem := fanout.Answer(r)
-		if problem != "" {
-			return nil, problem
-		}
-		_, rest, err := resp.Elements(reply)
-		for _, d := range of[r.Tablet] {
-			if err == nil {
-				known[d], rest, err = resp.IntAt(rest)
-			}
-		}
-	}
-	return known, ""
 }
 
 // scriptFlush implements SCRIPT FLUSH [ASYNC|SYNC].
@@ -166,7 +99,7 @@ func (c *session) scriptFlush(args [][]byte, out []byte) []byte {
 	if len(args) > 3 || len(args) == 3 && !is(args[2], "sync") && !is(args[2], "async") {
 		return resp.AppendError(out, "ERR SCRIPT FLUSH only support SYNC|ASYNC option")
 	}
-	return c.changeAll(request.NewCommand([]byte("_flushscripts")), c.srv.tablets(c.clusterAware), "flushed", out)
+	return c.appendOK(out, definitions.FlushScripts(c.besideLoop()))
 }
 
 // scriptDebug implements SCRIPT DEBUG.

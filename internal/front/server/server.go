@@ -32,7 +32,6 @@ import (
 type Server struct {
 	cfg      Config
 	backend  Backend
-	fanout   fanout.Fanout
 	operator *operator.Operator
 	reports  *report.Reports
 	usage    *usage.Meter
@@ -104,7 +103,7 @@ func New(cfg Config, backend Backend) (*Server, error) {
 	cfg = cfg.withDefaults()
 	pipelines := resp.NewPool(cfg.MaxPipelines)
 	s := &Server{
-		cfg: cfg, backend: backend, fanout: fanout.New(backend), started: cfg.Now(),
+		cfg: cfg, backend: backend, started: cfg.Now(),
 		users:     users.New(users.Config{Password: cfg.Password, RedisRules: cfg.Standalone != nil, Store: backend, Log: cfg.Log}),
 		pipelines: pipelines, seats: input.NewSeats(pipelines.Pipelines()), input: budget.New(cfg.MaxInput), replies: budget.New(cfg.MaxReplies),
 		listeners: map[net.Listener]struct{}{}, sessions: map[int64]*session{},
@@ -134,7 +133,7 @@ func New(cfg Config, backend Backend) (*Server, error) {
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.stopping, s.stop = context.WithCancel(s.ctx)
 	s.operator = operator.New(operator.Config{
-		Node: backend, Fanout: s.fanout, NodeID: func() string { return backend.Identity().NodeID },
+		Node: backend, NewHost: func() fanout.Host { return s.newHost() }, NodeID: func() string { return backend.Identity().NodeID },
 		Timeout: cfg.AdminTimeout, Stopping: s.stopping,
 	})
 	s.reports, s.usage = newReports(s), usage.New(backend, cfg.MaxSampled)

@@ -138,7 +138,7 @@ func measureUsage(ctx context.Context, s *Server, a *users.Account, o usage.Opti
 		r := &a.Now().Rights
 		return r.All() || mayRead(r, database, key)
 	}
-	return s.usage.Measure(ctx, o)
+	return s.usage.Measure(ctx, s.newHost(), o)
 }
 
 func appendReport(c *session, out []byte, result any, err error) []byte {

@@ -1,17 +1,13 @@
 package server
 
 import (
-	"bytes"
 	"fmt"
-	"maps"
 
-	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
-	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/serving/fanout"
-	"github.com/quorddb/quord/internal/serving/pipeline"
+	"github.com/quorddb/quord/internal/serving/watching"
 )
 
 // transaction is the state of a connection between MULTI and EXEC, with its watched keys. exec.go executes it.
@@ -20,28 +16,17 @@ type transaction struct {
 	open      bool // since MULTI
 	refused   bool // a command could not be queued, so EXEC will discard the transaction
 	queue     []queuedCommand
-	watched   map[watchedKey]watchedState
+	watched   watching.Keys
 	// database is that of the latest valid SELECT in the queue, if selects is set.
 	database uint8
 	selects  bool
 	searches searchOrder
 
-	size int // memory of the queue and the watched keys, in bytes
+	size         int // memory of the queue and the watched keys, in bytes
+	watchedBytes int // the part of size for the watched keys
 	// The first copied commands of the queue have memory of their own. The others alias the input buffer.
 	copied   int
 	reserved int // bytes of Server.input that the session holds for the transaction
-}
-
-type watchedKey struct {
-	database uint8
-	key      string
-}
-
-// watchedState is the state of a key at WATCH, as in eval.WatchedKey.
-type watchedState struct {
-	token   []byte
-	version uint64
-	mark    slot.Mark
 }
 
 // queuedCommand is a command between MULTI and EXEC.
@@ -182,90 +167,30 @@ func (c *session) keepTransaction() bool {
 	return true
 }
 
-// watch implements WATCH: it asks the leaders for the states of the keys, which EXEC compares. On an error, it watches no
-// further key.
+// watch implements WATCH.
 func (c *session) watch(args [][]byte, out []byte) []byte {
 	t := &c.transaction
 	if t.open {
 		return resp.AppendError(out, "ERR WATCH inside MULTI is not allowed")
 	}
-	slots, size, database := c.srv.backend.Slots(), 0, uint8(c.database.Load())
-	name, tokens := "_versions", c.srv.backend.Rules().WatchTokens
-	if tokens {
-		name = "_watch"
-	}
-	var reqs []*request.Request
-	of := map[uint32]*request.Request{}
-	versions, limit := map[watchedKey]watchedState{}, c.srv.cfg.limits(true).MaxCommand
-	for _, key := range args[1:] {
-		w := watchedKey{database, string(key)}
-		_, watched := t.watched[w]
-		if _, again := versions[w]; watched || again {
-			continue
-		}
-		if len(key) > c.srv.cfg.MaxKey {
-			return resp.AppendError(out, c.srv.cfg.longKey(len(key)))
-		}
-		versions[w] = watchedState{} // until the leader replies
+	first, size, limit := t.watched.Len() == 0, 0, c.srv.cfg.limits(true).MaxCommand
+	err := t.watched.Add(c.onLoop(), args[1:], func(key []byte) error {
 		size += len(key) + watchedSize
-		if t.size+size > limit {
-			return resp.AppendError(out, fmt.Sprintf("ERR the watched keys take more than %d bytes", limit))
+		switch {
+		case len(key) > c.srv.cfg.MaxKey:
+			return fanout.Refusal(c.srv.cfg.longKey(len(key)))
+		case t.size+size > limit:
+			return fmt.Errorf("ERR the watched keys take more than %d bytes", limit)
 		}
-		tablet := slots.TabletOf(database, key)
-		if slots.Layout().HasTwoPlaces(database, key) {
-			tablet = pipeline.Several
-		}
-		r := of[tablet]
-		if r == nil {
-			if ask := c.command([]byte(name)); tablet == pipeline.Several {
-				r = fanout.Coordinated(slots, ask)
-			} else {
-				r = fanout.AboutKeys(slots, tablet, false, ask)
-			}
-			of[tablet], reqs = r, append(reqs, r)
-		}
-		r.Commands[0].Args = append(r.Commands[0].Args, bytes.Clone(key)) // the node may read a failed request later
+		return nil
+	})
+	if err != nil {
+		return c.appendError(out, err)
 	}
-	fanout.Ask(&c.host, reqs...)
-	for _, r := range reqs {
-		if c.srv.fanout.Divided(r) != nil {
-			return c.watch(args, out) // the tablet was split, or the layout has changed
-		}
-		if f := pipeline.OfRead(r.Failure); f != nil {
-			return resp.AppendError(out, f.Error())
-		}
-		reply, problem := fanout.Answer(r)
-		if problem != "" {
-			return resp.AppendError(out, problem)
-		}
-		keys := r.Commands[0].Args[1:]
-		n, rest, err := resp.Elements(reply)
-		if err != nil || n != len(keys) {
-			return appendInternal(out, reply)
-		}
-		for _, key := range keys {
-			var then watchedState
-			if tokens {
-				then.token, rest, err = resp.BulkAt(rest)
-				then.token = bytes.Clone(then.token)
-			} else {
-				var version int64
-				version, rest, err = resp.IntAt(rest)
-				then.version, then.mark = uint64(version), slots.Layout().Mark(database, key)
-			}
-			if err != nil {
-				return appendInternal(out, reply)
-			}
-			versions[watchedKey{database, string(key)}] = then
-		}
-	}
-	if len(t.watched) == 0 {
-		t.watched = versions
+	if first {
 		c.srv.watching.Add(1)
-	} else {
-		maps.Copy(t.watched, versions)
 	}
-	t.size += size
+	t.size, t.watchedBytes = t.size+size, t.watchedBytes+size
 	return resp.AppendOK(out)
 }
 
@@ -277,12 +202,10 @@ func (c *session) unwatch(_ [][]byte, out []byte) []byte {
 // forgetWatched forgets the watched keys.
 func (c *session) forgetWatched() {
 	t := &c.transaction
-	if t.watched == nil {
+	if t.watched.Len() == 0 {
 		return
 	}
-	for w := range t.watched {
-		t.size -= len(w.key) + watchedSize
-	}
-	t.watched = nil
+	t.size -= t.watchedBytes
+	t.watched, t.watchedBytes = watching.Keys{}, 0
 	c.srv.watching.Add(-1)
 }

@@ -3,7 +3,6 @@ package usage
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -53,8 +52,7 @@ type wanted struct {
 // scan is one measurement.
 type scan struct {
 	Options
-	node   fanout.Node
-	fanout fanout.Fanout
+	node fanout.Host
 
 	shares [record.Databases]float64 // the part of each database's keys that is in the sample
 	lanes  []*lane
@@ -67,8 +65,8 @@ type scan struct {
 	unfinished map[uint32]string // and for each that the scan has given up
 }
 
-func newScan(node fanout.Node, o Options) *scan {
-	s := &scan{Options: o, node: node, fanout: fanout.New(node), failed: map[uint32]string{}, unfinished: map[uint32]string{}}
+func newScan(node fanout.Host, o Options) *scan {
+	s := &scan{Options: o, node: node, failed: map[uint32]string{}, unfinished: map[uint32]string{}}
 	for database := range s.seen {
 		s.seen[database] = map[uint64]bool{}
 	}
@@ -77,20 +75,16 @@ func newScan(node fanout.Node, o Options) *scan {
 
 // plan counts the keys of the databases, and makes lanes for those that have keys in a tablet. It asks no tablet that has failed.
 func (s *scan) plan(databases []uint8) (keys [record.Databases]int64) {
-	tablets := slices.DeleteFunc(s.fanout.Tablets(), func(t slot.Range) bool { return s.failed[t.Tablet()] != "" })
-	s.fanout.EachTablet(tablets, false, request.NewCommand([]byte("_len")), func(ended []*request.Request) bool {
+	tablets := slices.DeleteFunc(fanout.Tablets(s.node.Slots()), func(t slot.Range) bool { return s.failed[t.Tablet()] != "" })
+	fanout.Each(s.node, tablets, request.NewCommand(command.Len()...), func(ended []*request.Request) bool {
 		for _, r := range ended {
-			reply, problem := fanout.Answer(r)
-			counts, _, _ := resp.Parse(reply) // has no elements after an error
-			if problem == "" && len(counts.Elems) != 2*record.Databases {
-				problem = malformed(reply)
-			}
-			if problem != "" {
-				s.failed[r.Tablet] = problem
+			counts, err := fanout.Parse(r, command.ParseLen)
+			if err != nil {
+				s.failed[r.Tablet] = err.Error()
 				continue
 			}
 			for _, database := range databases {
-				n, _ := counts.Elems[2*database].Int()
+				n := counts[database].Keys
 				keys[database] += n
 				s.addLanes(database, slot.Range{First: uint16(r.Tablet), End: r.TabletEnd}, n)
 			}
@@ -136,10 +130,6 @@ func (s *scan) addLanes(database uint8, tablet slot.Range, keys int64) {
 	for first := tablet.First; keys > 0 && first < tablet.End; first += width {
 		s.lanes = append(s.lanes, &lane{database: database, cursor: command.Cursor(first, 0), end: min(first+width, tablet.End)})
 	}
-}
-
-func malformed(reply []byte) string {
-	return fmt.Sprintf("ERR internal error: a tablet answered %.64q", reply)
 }
 
 // run reads the sample and its sizes in rounds. late is the reason for the tablets that are unfinished when ctx ends.
@@ -322,12 +312,12 @@ func ask[T task](s *scan, tasks []T, take func(t T, tablet slot.Range, reply []b
 			positions[to], reqs, asked = len(reqs), append(reqs, r), append(asked, []T{t})
 		}
 	}
-	s.fanout.Ask(reqs)
+	fanout.Ask(s.node, reqs...)
 	for at, r := range reqs {
 		for i, t := range asked[at] {
 			more, problem := true, ""
 			switch {
-			case r.Failure != nil && (s.fanout.Divided(r) == nil || !t.retry()):
+			case r.Failure != nil && (!fanout.Redirected(s.node.Slots(), r) || !t.retry()):
 				problem = r.Failure.Error()
 			case r.Failure != nil, i >= len(r.Replies):
 			case bytes.HasPrefix(r.Replies[i], []byte("-")):
@@ -335,7 +325,7 @@ func ask[T task](s *scan, tasks []T, take func(t T, tablet slot.Range, reply []b
 			default:
 				var err error
 				if more, err = take(t, slots.Range(r.Tablet), r.Replies[i]); err != nil {
-					problem = malformed(r.Replies[i])
+					problem = fanout.Malformed(r.Replies[i]).Error()
 				}
 			}
 			if problem != "" {

@@ -11,10 +11,14 @@ import (
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/serving/fanout"
 )
 
 // twoTablets has a million keys in database 0 of its first tablet. The second one fails. It answers only the question for the counts.
-type twoTablets struct{ asked [2]int }
+type twoTablets struct {
+	fanout.Host
+	asked [2]int
+}
 
 func (*twoTablets) Submit([]*request.Request)                    { panic("TryRead answers everything") }
 func (*twoTablets) Now() time.Duration                           { return 0 }
@@ -65,7 +69,8 @@ func (n *endsAtThePlan) TryRead(at time.Duration, r *request.Request) bool {
 func TestMemoryBoundsTheSample(t *testing.T) {
 	for memory, share := range map[int64]float64{0: 0.05, 100_000 * bytesPerKey: 0.1, 1 << 40: 1} {
 		ctx, cancel := context.WithCancel(t.Context())
-		u, err := New(&endsAtThePlan{cancel: cancel}, memory).Measure(ctx, Options{Sample: MaxSample, Lists: func(uint8) error { return nil }})
+		node := &endsAtThePlan{cancel: cancel}
+		u, err := New(node, memory).Measure(ctx, node, Options{Sample: MaxSample, Lists: func(uint8) error { return nil }})
 		if err != nil || u.Share != share {
 			t.Errorf("with %d bytes the share is %v, want %v: %v", memory, u.Share, share, err)
 		}

@@ -78,9 +78,8 @@ func Parse(args [][]byte) (Options, error) {
 	return o, nil
 }
 
-// Node is the node through which a Meter reads.
+// Node describes the cluster to a Meter.
 type Node interface {
-	fanout.Node
 	Status(ctx context.Context) (admin.Status, error)
 	Ring(ctx context.Context) (admin.Ring, error)
 }
@@ -101,7 +100,7 @@ func New(node Node, memory int64) *Meter {
 }
 
 // Measure returns the usage. It names the tablets that fail, and those that it has not finished when ctx ends.
-func (m *Meter) Measure(ctx context.Context, o Options) (admin.Usage, error) {
+func (m *Meter) Measure(ctx context.Context, h fanout.Host, o Options) (admin.Usage, error) {
 	databases, err := o.databases()
 	if err != nil {
 		return admin.Usage{}, err
@@ -121,13 +120,13 @@ func (m *Meter) Measure(ctx context.Context, o Options) (admin.Usage, error) {
 		return admin.Usage{}, fmt.Errorf("ask for the largest collection: %w", err)
 	}
 	o.Sample = min(o.Sample, m.most)
-	s, layout := newScan(m.node, o), m.node.Slots().Layout()
+	s, layout := newScan(h, o), h.Slots().Layout()
 	s.shares = sharesOf(o.Sample, s.plan(databases))
 	if c := status.LargestCollection; c != nil && slices.Contains(databases, uint8(c.Database)) {
 		s.found(uint8(c.Database), []byte(c.Key), 1)
 	}
 	s.run(ctx, "the time for the measurement is over")
-	if layout.IsMoving() || layout.Number() != m.node.Slots().Layout().Number() {
+	if layout.IsMoving() || layout.Number() != h.Slots().Layout().Number() {
 		s.runAgain(ctx, databases)
 	}
 

@@ -34,6 +34,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/serving"
+	"github.com/quorddb/quord/internal/serving/fanout"
 	"github.com/quorddb/quord/internal/serving/mover"
 )
 
@@ -76,22 +77,19 @@ type keyCount struct {
 	node    *serving.Host
 	version uint64 // the tablets must have this layout, or a newer one
 	next    []slot.Keyspace
-	ledger  *slot.Ledger // all its keys count; may be nil
-	parts   []*countPart
-	asked   int
-	live    int64 // keys
-	expired int64 // keys that have expired, and are not deleted yet
-	looked  int64 // keys that were examined since the last call of ask
+	ledger  *slot.Ledger        // all its keys count; may be nil
+	walk    fanout.Walk[[]byte] // with cursors of _misplaced
+	live    int64               // keys
+	expired int64               // keys that have expired, and are not deleted yet
+	looked  int64               // keys that were examined since the last call of ask
 	done    func(live, expired int64, err error)
 	ended   bool
 }
 
 // countPart is a tablet that is still to be counted.
 type countPart struct {
-	count  *keyCount
-	slots  slot.Range
-	cursor []byte // where to continue
-	asked  bool
+	*fanout.Part[[]byte]
+	count *keyCount
 }
 
 // CountMisplaced counts the keys whose slot would be wrong if the given keyspaces were kept together, and those with the prefix of a
@@ -112,9 +110,7 @@ func (c *Changes) countMisplaced(version uint64, next []slot.Keyspace, ledger *s
 		done(0, 0, errCounts)
 		return
 	}
-	for i := range slots.Len() {
-		n.parts = append(n.parts, &countPart{count: n, slots: slots.At(i), cursor: cursor})
-	}
+	n.walk = fanout.NewWalk(fanout.Tablets(slots), cursor)
 	c.counts = append(c.counts, n)
 }
 
@@ -150,32 +146,25 @@ func (c *Changes) Tick() {
 // the next call. It returns the number of these keys.
 func (n *keyCount) ask(limit int64) int64 {
 	n.looked = 0
-	for _, p := range slices.Clone(n.parts) { // an answer may come at once
-		if n.ended || n.asked >= maxAsked || n.looked >= limit {
+	for _, p := range n.walk.Idle(maxAsked) {
+		if n.ended || n.looked >= limit {
 			break
 		}
-		if p.asked {
-			continue
-		}
-		p.asked = true
-		n.asked++
-		args := [][]byte{[]byte(Misplaced), slot.AppendKept(nil, n.next), p.cursor}
+		args := [][]byte{[]byte(Misplaced), slot.AppendKept(nil, n.next), p.Cursor}
 		if n.ledger != nil {
 			args[1] = append(args[1], n.ledger.Prefix...)
 		}
-		n.node.Submit(&request.Request{
-			Tablet: p.slots.Tablet(), TabletEnd: p.slots.End, Layout: max(n.version, n.node.Slots().Layout().Number()),
-			Commands: []request.Command{request.NewCommand(args...)}, Owner: p,
-		})
+		r := p.Request(max(n.version, n.node.Slots().Layout().Number()), request.NewCommand(args...))
+		r.Owner = countPart{p, n}
+		n.node.Submit(r)
 	}
 	return n.looked
 }
 
 // Ended implements request.Owner.
-func (p *countPart) Ended(r *request.Request) {
+func (p countPart) Ended(r *request.Request) {
 	n := p.count
-	n.asked--
-	p.asked = false
+	n.walk.Ended(p.Part, n.node.Slots())
 	switch {
 	case n.ended:
 		return
@@ -183,40 +172,29 @@ func (p *countPart) Ended(r *request.Request) {
 		if err := n.add(p, r.Replies[0]); err != nil {
 			n.end(err)
 		}
-	case r.Failure.Outcome == request.Moved:
-		n.divide(p)
-	case n.version == 0:
+	case r.Failure.Outcome != request.Moved && n.version == 0:
 		n.end(r.Failure)
 	}
-	if len(n.parts) == 0 {
+	if n.walk.Left() == 0 {
 		n.end(nil)
 	}
 }
 
 // add adds the numbers in a reply of _misplaced.
-func (n *keyCount) add(p *countPart, reply []byte) error {
+func (n *keyCount) add(p countPart, reply []byte) error {
 	_, rest, err := resp.Elements(reply)
 	live, rest, err2 := resp.IntAt(rest)
 	expired, rest, err3 := resp.IntAt(rest)
 	looked, rest, err4 := resp.IntAt(rest)
 	cursor, _, err5 := resp.BulkAt(rest)
 	if err := errors.Join(err, err2, err3, err4, err5); err != nil {
-		return fmt.Errorf("tablet %d has answered %.64q: %w", p.slots.Tablet(), reply, err)
+		return fmt.Errorf("tablet %d has answered %.64q: %w", p.Slots.Tablet(), reply, err)
 	}
-	n.live, n.expired, n.looked, p.cursor = n.live+live, n.expired+expired, n.looked+looked, slices.Clone(cursor)
+	n.live, n.expired, n.looked, p.Cursor = n.live+live, n.expired+expired, n.looked+looked, slices.Clone(cursor)
 	if len(cursor) == 0 {
-		n.parts = slices.DeleteFunc(n.parts, func(o *countPart) bool { return o == p })
+		n.walk.Pass(p.Part)
 	}
 	return nil
-}
-
-// divide continues with the tablets into which one was split. The cursor is valid in both.
-func (n *keyCount) divide(p *countPart) {
-	n.parts = slices.DeleteFunc(n.parts, func(o *countPart) bool { return o == p })
-	slots := n.node.Slots()
-	for i, _ := slots.Index(p.slots.Tablet()); i < slots.Len() && slots.At(i).First < p.slots.End; i++ {
-		n.parts = append(n.parts, &countPart{count: n, slots: slots.At(i), cursor: p.cursor})
-	}
 }
 
 func (n *keyCount) end(err error) {

@@ -89,7 +89,7 @@ func (m *Mover) registryLags() bool {
 func (m *Mover) Tick(now time.Duration) {
 	m.now = now
 	for _, s := range slices.Clone(m.surveys) {
-		if s.step(now); s.err != nil || len(s.parts) == 0 {
+		if s.step(now); s.err != nil || s.Left() == 0 {
 			m.surveys = slices.DeleteFunc(m.surveys, func(o *survey) bool { return o == s })
 			s.done(s.found, s.err)
 		}
@@ -140,13 +140,13 @@ func (v *move) tick(noted registry.Move) {
 		m.propose(registry.Command{TurnMove: &registry.TurnMove{Version: v.version, Reason: v.problem}})
 		return
 	}
-	if len(v.parts) == 0 && v.query.Least > 0 {
+	if v.Left() == 0 && v.query.Least > 0 {
 		v.query.Least = 0
 		v.begin(slot.All)
 	}
 	v.carry()
 	switch {
-	case len(v.parts) == 0 && v.query.Least == 0:
+	case v.Left() == 0 && v.query.Least == 0:
 		m.propose(registry.Command{EndMove: &registry.EndMove{Version: v.version}})
 	case m.now >= v.notedAt+noteEvery && (noted.Moved != v.moved || noted.Problem != v.problem):
 		v.notedAt = m.now
@@ -161,7 +161,7 @@ func (v *move) take(p *part, u *command.Unmoved) {
 		v.pass(p, u)
 		return
 	}
-	p.cursor = u.First
+	p.Cursor.next = u.First
 	limit := int64(MaxKey)
 	if v.back { // there is no other way
 		limit = max(limit, cmp.Or(int64(v.mover.node.Long.Memory())<<20, eval.DefaultMemory))
@@ -177,15 +177,15 @@ func (v *move) take(p *part, u *command.Unmoved) {
 		}
 	}
 	if len(next.list) == 0 {
-		p.after = v.mover.now + retryAfter
+		p.Cursor.after = v.mover.now + retryAfter
 		return
 	}
-	p.busy, v.waiting = true, append(v.waiting, next)
+	p.Cursor.busy, v.waiting = true, append(v.waiting, next)
 }
 
 // offer adds a key if there is room.
 func (k *keys) offer(key command.UnmovedKey) {
-	if len(k.list) == 0 || !k.part.singly && k.bytes+key.Size <= maxBytes {
+	if len(k.list) == 0 || !k.part.Cursor.singly && k.bytes+key.Size <= maxBytes {
 		k.list, k.bytes = append(k.list, key), k.bytes+key.Size
 	}
 }
@@ -222,7 +222,7 @@ func (v *carrier) send(k keys) {
 // sent handles the coordinator's answer.
 func (v *carrier) sent(k keys, r *request.Request) {
 	v.moving--
-	k.part.busy = false
+	k.part.Cursor.busy = false
 	if r.Failure != nil {
 		v.retry(k.part, r.Failure)
 		return
@@ -232,7 +232,7 @@ func (v *carrier) sent(k keys, r *request.Request) {
 		v.moved += n
 		v.unblock(k.part)
 	case len(k.list) > 1:
-		k.part.singly = true
+		k.part.Cursor.singly = true
 	default:
 		refusal, _, _ := resp.Parse(r.Replies[0]) // the coordinator has built it
 		v.refused(k, aboutKey(k.database, k.list[0].Name, "cannot move: "+string(refusal.Text)))
@@ -241,14 +241,14 @@ func (v *carrier) sent(k keys, r *request.Request) {
 
 // retry handles a request without a result. No timeout ends a move.
 func (v *carrier) retry(p *part, err error) {
-	p.after = v.mover.now + retryAfter
+	p.Cursor.after = v.mover.now + retryAfter
 	if !errors.As(err, new(*request.Failure)) {
 		v.block(p, err.Error())
 	}
 }
 
 func (v *carrier) block(p *part, problem string) {
-	v.problem, v.blocked, p.after = problem, p, v.mover.now+obstacleAfter
+	v.problem, v.blocked, p.Cursor.after = problem, p, v.mover.now+obstacleAfter
 }
 
 func (v *carrier) unblock(p *part) {

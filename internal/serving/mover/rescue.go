@@ -46,12 +46,12 @@ func (m *Mover) stepRescue(due registry.Rescue, l *slot.Layout) {
 		v.refused, m.rescue = v.refuse, v
 		v.begin(due.Slots())
 	}
-	if len(v.parts) == 0 && len(v.putOff) > 0 {
+	if v.Left() == 0 && len(v.putOff) > 0 {
 		v.putOff = nil
 		v.begin(due.Slots())
 	}
 	v.carry()
-	done := len(v.parts) == 0 && len(v.putOff) == 0 && (l == nil || !l.Changing)
+	done := v.Left() == 0 && len(v.putOff) == 0 && (l == nil || !l.Changing)
 	if done || v.problem != due.Problem {
 		m.propose(registry.Command{NoteRescue: &registry.NoteRescue{Since: v.since, Version: v.version, Problem: v.problem, Done: done}})
 	}
@@ -70,7 +70,7 @@ func (v *rescue) take(p *part, u *command.Unmoved) {
 		v.pass(p, u)
 		return
 	}
-	p.cursor, p.busy, v.waiting = u.First, true, append(v.waiting, next)
+	p.Cursor.next, p.Cursor.busy, v.waiting = u.First, true, append(v.waiting, next)
 }
 
 func (v *rescue) refuse(k keys, problem string) {
@@ -79,5 +79,5 @@ func (v *rescue) refuse(k keys, problem string) {
 		return
 	}
 	v.block(k.part, problem)
-	k.part.after = v.mover.now + refusedAfter
+	k.part.Cursor.after = v.mover.now + refusedAfter
 }

@@ -86,7 +86,7 @@ func (p *Plan) confined(d script.Digest, text []byte) bool {
 	case text != nil:
 		return v.examine(text)
 	case v.mayAsk(p.host.Now()):
-		q := p.about(Home(p.host.Slots(), d), askText(d))
+		q := p.about(Home(p.host.Slots(), d), AskText(d))
 		q.Owner = v
 		p.host.Start(q)
 	}

@@ -32,8 +32,8 @@ func homeOfText(slots *slot.Map, text []byte) uint32 { return Home(slots, script
 // LoadScript returns the command that stores the text of a script in a tablet.
 func LoadScript(text []byte) request.Command { return request.NewCommand([]byte("_loadscript"), text) }
 
-// askText returns the command that asks a tablet for the text of a script.
-func askText(d script.Digest) request.Command {
+// AskText returns the command that asks a tablet for the text of a script.
+func AskText(d script.Digest) request.Command {
 	return request.NewCommand([]byte("_script"), []byte(d.String()))
 }
 
@@ -208,7 +208,7 @@ func (p *Plan) askHome(r *Run) {
 	case s.text != nil: // the scripts were flushed
 		s.request, s.home = p.about(home, LoadScript(s.text)), true
 	default:
-		s.request, s.home = p.about(home, askText(s.digest)), true
+		s.request, s.home = p.about(home, AskText(s.digest)), true
 	}
 }
 
