@@ -1,6 +1,7 @@
 package text
 
 import (
+	"cmp"
 	"strings"
 	"unicode/utf8"
 
@@ -58,12 +59,15 @@ var stemmers = map[string]func(*snowballstem.Env) bool{
 //
 // The word w of a query matches the word d of a document if d is w, or if Stem(w) is d or DocumentStem(d).
 type Stemmer struct {
-	stem func(*snowballstem.Env) bool
-	env  snowballstem.Env
+	stem   func(*snowballstem.Env) bool
+	update update // or nil
+	env    snowballstem.Env
 }
 
 // NewStemmer returns the Stemmer of a language, which must be a result of schema.Language.
-func NewStemmer(language string) *Stemmer { return &Stemmer{stem: stemmers[language]} }
+func NewStemmer(language string) *Stemmer {
+	return &Stemmer{stem: stemmers[language], update: updates[language]}
+}
 
 // Stem returns the stem of a folded word, which is often the word itself. It is empty only for the empty word.
 func (s *Stemmer) Stem(word string) string {
@@ -71,11 +75,16 @@ func (s *Stemmer) Stem(word string) string {
 	if word == "" || len(word) > maxStemmed || strings.ContainsRune(word, utf8.RuneError) {
 		return word
 	}
+	if s.update != nil {
+		return cmp.Or(s.update(word, s.run), word)
+	}
+	return cmp.Or(s.run(word), word)
+}
+
+// run returns the result of the library's stemmer.
+func (s *Stemmer) run(word string) string {
 	s.env.SetCurrent(word)
 	s.stem(&s.env)
-	if s.env.Current() == "" {
-		return word
-	}
 	return s.env.Current()
 }
 

@@ -26,6 +26,19 @@ func TestStems(t *testing.T) {
 		{"french", "chevaux", "cheval", "cheval"},
 		{"spanish", "corriendo", "corr", "corr"},
 		{"russian", "книгами", "книг", "книг"},
+		// Snowball 2.1 gives these stems, and the library alone does not.
+		{"russian", "актёр", "актер", "актер"},
+		{"russian", "актёрами", "актер", "актер"},
+		{"danish", "hal9000", "hal9000", "hal9000"},
+		{"finnish", "1100", "1100", "1100"},
+		{"finnish", "a2000ssa", "a2000", "a2000"},
+		{"finnish", "sofía", "sofía", "sofía"},
+		{"french", "maoïstes", "maoïst", "maoïst"},
+		{"french", "archaïque", "archa", "archa"},
+		{"french", "ambiguë", "ambigu", "ambigu"},
+		{"french", "inouïes", "inouï", "inouï"},
+		{"romanian", "națiunile", "naţiun", "naţiun"},
+		{"romanian", "vorbește", "vorb", "vorb"},
 	} {
 		s := NewStemmer(c.language)
 		if stem, inDocument := s.Stem(c.word), s.DocumentStem(c.word); stem != c.stem || inDocument != c.inDocument {
@@ -64,7 +77,7 @@ func TestStemmersTakeAnyWord(t *testing.T) {
 	for _, language := range slices.Sorted(maps.Keys(stemmers)) {
 		pieces := strings.Split(letters[language]+"y😀", "")
 		if letters[language] == "" {
-			pieces = strings.Split("aaeeiioouuyyssnnttrlmdghkqjbc'-áãäåçéèëíîñóõöøőßşţúü😀", "")
+			pieces = strings.Split("aaeeiioouuyyssnnttrlmdghkqjbc'-áãäåçéèëíîïñóõöøőßşţșúü00\"😀", "")
 		}
 		for range short.Choose(20000, 2000) {
 			checkStem(t, language, randomText(9, pieces...))
