@@ -76,7 +76,7 @@ func searchDefinitions(t *testing.T, s searchCluster) {
 			FT.DROPINDEX i => OK`)
 		a.story(`
 			FT._LIST => []
-			FT.INFO i => Unknown index name`)
+			FT.INFO i => Unknown index name...not found`)
 		a, b = b, a
 	}
 }
@@ -164,12 +164,12 @@ func searchInScripts(t *testing.T, s searchCluster) {
 func searchOfUsers(t *testing.T, s searchCluster) {
 	admin := s.at(t, 0)
 	admin.story(`
-		FT.CREATE own PREFIX 1 a:x: SCHEMA n NUMERIC => OK
+		FT.CREATE own PREFIX 1 a:x: SCHEMA n NUMERIC kind TAG => OK
 		FT.CREATE shared PREFIX 2 a: b: SCHEMA n NUMERIC => OK
 		FT.CREATE wider PREFIX 1 a SCHEMA n NUMERIC => OK
 		FT.CREATE all SCHEMA n NUMERIC => OK
 		FT.ALIASADD alias all => OK
-		HSET a:x:1 n 1 => 1
+		HSET a:x:1 n 1 kind Toy => 2
 		HSET b:1 n 2 => 1
 		ACL SETUSER ada on >secret +@search +@transaction ~a:* %R~b:* => OK
 		ACL SETUSER writer on >secret +@search %W~* => OK
@@ -178,9 +178,11 @@ func searchOfUsers(t *testing.T, s searchCluster) {
 	c := s.at(t, 0)
 	c.story(`
 		AUTH ada secret => OK
-		FT.SEARCH own * => [1 a:x:1 [n 1]]
+		FT.SEARCH own * => [1 a:x:1 [n 1 kind Toy]]
 		FT.AGGREGATE shared * GROUPBY 0 REDUCE SUM 1 @n AS sum => [1 [sum 3]]
 		FT.INFO shared => ...num_docs 2...
+		FT.TAGVALS own kind => [toy]
+		FT.TAGVALS all n => NOPERM User ada has no permissions to access the '*' key
 		FT.SEARCH all * => NOPERM User ada has no permissions to access the '*' key
 		FT.AGGREGATE alias * => NOPERM User ada has no permissions to access the '*' key
 		FT.INFO wider => NOPERM User ada has no permissions to access the 'a*' key

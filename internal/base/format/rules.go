@@ -9,6 +9,7 @@ var (
 	WholeNumbers    = define(five, "Scores, and the numbers that a script passes to commands, have the notation of Redis 8.8. Whole numbers up to 2⁶² have no exponent.")
 	ClusterClients  = define(five, "CLIENT LIST also shows the named clients of other nodes, and the id of a client is unique in the cluster.")
 	Payloads17      = define(five, "RESTORE takes the payloads of Redis 8.12 and Valkey 9.2, and the old types in those of later versions.")
+	TagValues       = define(five, "FT.TAGVALS works.")
 	LeaderZones     = define(five, "`quord set leader-zones` keeps the leaders in some zones.")
 )
 

@@ -41,6 +41,11 @@ var searchCommands = []eval.Spec{
 	indexRead("ft.aggregate", "Groups, calculates and sorts over the documents that match a query.", -3, indexArg, queryArg, optionsArg),
 	indexRead("ft.info", "Describes an index, and counts its documents.", 2, indexArg),
 	{
+		Name: "ft.tagvals", Summary: "Returns the different tags of a field.", Since: "1.0.0", Complexity: perDocument, Arity: 3,
+		Flags: eval.ReadOnly | eval.NoScript, Where: eval.Cluster, Format: format.TagValues.Since, Databases: firstDatabase,
+		Arguments: []eval.Argument{indexArg, {Name: "field", Type: "string"}},
+	},
+	{
 		Name: "ft._list", Summary: "Returns the names of all indexes.", Since: "2.0.0", Complexity: "O(N) where N is the number of indexes.",
 		Arity: 1, Flags: eval.ReadOnly | eval.NoScript, Where: eval.Cluster, Inside: describeIndexes(AppendIndexNames),
 		Format: format.Search.Since, Databases: firstDatabase,

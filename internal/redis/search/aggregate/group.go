@@ -45,9 +45,7 @@ func (p *Plan) addGroup(w *words) error {
 func (s *groupStep) reads() []string {
 	properties := slices.Clone(s.keys)
 	for _, r := range s.reducers {
-		if r.kind != countReducer {
-			properties = append(properties, r.property)
-		}
+		properties = append(properties, r.properties...)
 	}
 	return properties
 }
@@ -61,8 +59,10 @@ func (s *groupStep) start(r *run, next output) (stage, error) {
 		budget: &r.budget, total: &r.table.Total, next: next,
 		keySlots: slots[:len(s.keys)], indexes: map[string]int{}, seen: map[member]struct{}{},
 	}
-	for _, reducer := range s.reducers {
-		g.reducers = append(g.reducers, placedReducer{kind: reducer.kind, slot: r.columns.indexes[reducer.property]})
+	slots = slots[len(s.keys):]
+	for i := range s.reducers {
+		n := len(s.reducers[i].properties)
+		g.reducers, slots = append(g.reducers, placedReducer{&s.reducers[i], slots[:n]}), slots[n:]
 	}
 	r.columns = names{}
 	for _, name := range s.keys {
@@ -193,7 +193,7 @@ func (g *grouper) flush() {
 			row[i], key = cutElement(key)
 		}
 		for i, r := range g.reducers {
-			row[len(g.keySlots)+i] = group.tallies[i].result(g.budget, r.kind)
+			row[len(g.keySlots)+i] = group.tallies[i].result(g.budget, r.reducer)
 		}
 		if !g.next.emit(row, len(row)) {
 			return

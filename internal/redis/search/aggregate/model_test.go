@@ -5,6 +5,7 @@ import (
 	"math"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -51,7 +52,7 @@ func (m *model) arrange(t *rapid.T) {
 
 // group groups by a and b, and reduces one column to c.
 func (m *model) group(t *rapid.T) {
-	name, column := rapid.SampledFrom(reducerNames).Draw(t, "reducer"), drawColumn(t)
+	name, column := rapid.SampledFrom(strings.Fields("COUNT COUNT_DISTINCT TOLIST SUM AVG MIN MAX")).Draw(t, "reducer"), drawColumn(t)
 	argument := "1 @" + modelColumns[column]
 	if name == "COUNT" {
 		argument = "0"

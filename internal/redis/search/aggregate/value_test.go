@@ -69,6 +69,7 @@ func TestCountedSizesCoverTheTypes(t *testing.T) {
 	for typ, counted := range map[reflect.Type]uintptr{
 		reflect.TypeFor[Value]():       valueSize,
 		reflect.TypeFor[tally]():       tallySize,
+		reflect.TypeFor[kept]():        keptSize,
 		reflect.TypeFor[group]():       groupSize / 2,
 		reflect.TypeFor[member]():      memberSize / 2,
 		reflect.TypeFor[numberedRow](): rowOverhead / 2,

@@ -7,7 +7,7 @@
 // them, and a VECTOR one a blob of the field's size with finite numbers.
 //
 // A JSON path may match one value, one array of values, or several values. TEXT and GEO take strings, TAG takes strings and booleans, and
-// NUMERIC takes numbers. A null is like no value. VECTOR takes one array of numbers that the field's type can hold.
+// NUMERIC takes numbers. A null is like no value. VECTOR takes arrays of numbers that the field's type can hold.
 //
 // With any other value the whole document fails to be indexed, as in Redis. It also fails if its values exceed MaxIndexed bytes, or its
 // paths take more than maxWork. A field with NOINDEX is not read, unless a shard keeps it for sorting.

@@ -46,7 +46,8 @@ func NewField(x *schema.Index, name string, form Form, m *jsontext.Meter) (f Fie
 		return Field{}, nil
 	}
 	f = Field{path: name, form: form}
-	f.jsonPath, err = jsonpath.Compile([]byte(name), m)
+	path, err := jsonpath.Compile([]byte(name), m)
+	f.jsonPath = schema.SearchPath(name, path, m)
 	return f, err
 }
 
@@ -89,7 +90,7 @@ func (l *Loader) fail(problem any) error {
 	return fmt.Errorf("ERR %v (key %.64q)", problem, l.place.Key)
 }
 
-// Vector returns the vector of a document in the field at a position. It is valid until the next call.
+// Vector returns the vectors of a document in the field at a position, one after the other. They are valid until the next call.
 func (l *Loader) Vector(at shard.Place, field int) (vector []float64, err error) {
 	if err := l.open(at); err != nil {
 		return nil, err

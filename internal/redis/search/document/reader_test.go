@@ -94,8 +94,8 @@ func TestJSON(t *testing.T) {
 		{"$.f", pair, `[1,2,3]`, "invalid vector length: expected 2, got 3"},
 		{"$.f", pair, `[1,"2"]`, "invalid vector element at index 1: expected a finite number of the type FLOAT32"},
 		{"$.f", pair, `[1e39,1]`, "invalid vector element at index 0: expected a finite number of the type FLOAT32"},
-		{"$.f", pair, `[[1,2],[3,4]]`, "the array holds arrays, and a document may have only one vector in a field"},
-		{"$.f[*]", pair, `[[1,2],[3,4]]`, "the path has several matches, and a document may have only one vector in a field"},
+		{"$.f", pair, `[[1,2],[3,4],[5]]`, "invalid vector length: expected 2, got 1"},
+		{"$.f[*]", pair, `[[1,2],3]`, "invalid JSON type: a VECTOR field cannot hold the type integer"},
 		{"$.f", "VECTOR FLAT 6 TYPE INT8 DIM 1 DISTANCE_METRIC L2", `[128]`, "invalid vector element at index 0: expected a finite number of the type INT8"},
 	} {
 		x := newIndex(t, "ON JSON SCHEMA "+c.path+" AS f "+c.kind)

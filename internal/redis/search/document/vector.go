@@ -1,7 +1,6 @@
 package document
 
 import (
-	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -14,12 +13,10 @@ import (
 // componentWork is the time of a component in a JSON array that shortDecimal can read, in nanoseconds.
 const componentWork = 30
 
-var errSeveralVectors = errors.New("a document may have only one vector in a field")
-
-// appendVector appends the components of the vector in a field to an empty slice. It appends none if the document lacks the field.
+// appendVector appends the components of the vectors in a field to an empty slice. It appends none if the document lacks the field.
 func (s *source) appendVector(dst []float64, on schema.Source, f *schema.Field) ([]float64, error) {
 	if on == schema.JSON {
-		dst, err := s.appendArray(dst, f)
+		dst, err := s.appendMatches(dst, f)
 		return dst, s.incomplete(err)
 	}
 	blob, found := s.field(f.Path)
@@ -43,39 +40,46 @@ func badComponent(f *schema.Field, i int) error {
 	return fmt.Errorf("invalid vector element at index %d: expected a finite number of the type %s", i, f.Vector.Type)
 }
 
-// appendArray is like appendVector for a JSON document.
-func (s *source) appendArray(dst []float64, f *schema.Field) (_ []float64, err error) {
-	var array jsondoc.Value
-	matches := 0
+// appendMatches is like appendVector for a JSON document. Each match of the path is a vector, or an array of vectors.
+func (s *source) appendMatches(dst []float64, f *schema.Field) (_ []float64, err error) {
+	add := func(_ jsondoc.Step, v jsondoc.Value) bool {
+		dst, err = s.appendArray(dst, f, v)
+		return err == nil
+	}
 	f.JSONPath.Each(&s.json, func(_ []jsondoc.Step, v jsondoc.Value) bool {
-		array, matches = v, matches+1
-		return matches == 1
+		if v.Kind() == jsontext.Array && s.json.Child(v, jsondoc.Step{}).Kind() == jsontext.Array {
+			return s.json.Each(v, 0, add)
+		}
+		return add(jsondoc.Step{}, v)
 	})
+	return dst, err
+}
+
+// appendArray appends the components of one vector, or none for a null.
+func (s *source) appendArray(dst []float64, f *schema.Field, array jsondoc.Value) (_ []float64, err error) {
+	dimensions, start := f.Vector.Dimensions, len(dst)
 	switch kind := array.Kind(); {
-	case matches > 1:
-		return dst, fmt.Errorf("the path has several matches, and %w", errSeveralVectors)
-	case matches == 0 || kind == jsontext.Null:
+	case kind == jsontext.Null:
 		return dst, nil
 	case kind != jsontext.Array:
 		return dst, fmt.Errorf("invalid JSON type: a VECTOR field cannot hold the type %s", kind)
+	case 8*(start+dimensions) > MaxIndexed:
+		return dst, errTooLarge
 	}
-	dimensions := f.Vector.Dimensions
 	s.meter.Spend(componentWork * dimensions)
 	dst = slices.Grow(dst, dimensions)
 	complete := s.json.Each(array, 0, func(_ jsondoc.Step, v jsondoc.Value) bool {
-		n := s.component(v, f.Vector.Type)
-		switch {
-		case !isNotFinite(n) && len(dst) < dimensions:
+		switch n := s.component(v, f.Vector.Type); {
+		case len(dst)-start == dimensions:
+		case isNotFinite(n):
+			err = badComponent(f, len(dst)-start)
+		default:
 			dst = append(dst, n)
 			return true
-		case v.Kind() == jsontext.Array:
-			err = fmt.Errorf("the array holds arrays, and %w", errSeveralVectors)
-		case len(dst) < dimensions:
-			err = badComponent(f, len(dst))
 		}
 		return false
 	})
-	if err == nil && (!complete || len(dst) < dimensions) {
+	if err == nil && (!complete || len(dst)-start < dimensions) {
 		err = fmt.Errorf("invalid vector length: expected %d, got %d", dimensions, s.json.Len(array))
 	}
 	return dst, err

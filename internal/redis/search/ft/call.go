@@ -9,6 +9,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/search/aggregate"
 	"github.com/quorddb/quord/internal/redis/search/query"
 	"github.com/quorddb/quord/internal/redis/search/schema"
+	"github.com/quorddb/quord/internal/redis/search/shard"
 )
 
 // The bounds of a command.
@@ -37,6 +38,7 @@ const (
 	searchCommand command = iota
 	aggregateCommand
 	infoCommand
+	tagsCommand
 )
 
 // Call is a parsed command.
@@ -55,6 +57,7 @@ type Call struct {
 	order       []sortColumn
 	keysDescend bool
 	scored      bool // the result depends on scores that are not all 0
+	scorer      shard.Scorer
 
 	// Only FT.SEARCH has these.
 	offset                              int
@@ -64,6 +67,9 @@ type Call struct {
 	plan       aggregate.Plan
 	cursorRows int
 	cursorIdle time.Duration
+
+	// tagField is the position of the field of FT.TAGVALS.
+	tagField int
 }
 
 // refusal is the whole text of an error reply. Where Redis has the same error, it begins with Redis's text, which has no code such as ERR.
@@ -73,11 +79,11 @@ func (r refusal) Error() string { return string(r) }
 
 func refuse(format string, args ...any) error { return refusal(fmt.Sprintf(format, args...)) }
 
-// UnknownIndex returns the error for a missing index. For FT.INFO, client libraries compare the whole text. For other commands they look
-// for "No such index" or "no such index", depending on the version of Redis, so the text has both.
+// UnknownIndex returns the error for a missing index. Client libraries look for the words of one version of Redis or of Valkey, so the
+// text has those of several: "Unknown index name" and "not found" for FT.INFO, and otherwise "No such index" and "no such index".
 func UnknownIndex(args [][]byte) error {
 	if len(args) < 2 || eval.EqualFold(args[0], "ft.info") {
-		return refusal("Unknown index name")
+		return refusal("Unknown index name: Index not found")
 	}
 	return refuse("No such index %.64s: FT._LIST has no such index, and it is no alias", args[1])
 }
@@ -89,12 +95,14 @@ func Parse(x *schema.Index, args [][]byte) (*Call, error) {
 	case len(args) == 2 && eval.EqualFold(args[0], "ft.info"):
 		c.command = infoCommand
 		return c, nil
+	case len(args) == 3 && eval.EqualFold(args[0], "ft.tagvals"):
+		return parseTags(x, string(args[2]))
 	case len(args) > 2 && eval.EqualFold(args[0], "ft.search"):
 		c.command = searchCommand
 	case len(args) > 2 && eval.EqualFold(args[0], "ft.aggregate"):
 		c.command = aggregateCommand
 	default:
-		return nil, refusal("ERR wrong number of arguments for FT.SEARCH, FT.AGGREGATE or FT.INFO")
+		return nil, refusal("ERR wrong number of arguments for FT.SEARCH, FT.AGGREGATE, FT.INFO or FT.TAGVALS")
 	}
 	p := parser{Call: c, words: words{rest: args[3:]}, count: defaultResults}
 	if err := p.parse(string(args[2])); err != nil {
@@ -111,8 +119,11 @@ func (c *Call) IsInfo() bool { return c.command == infoCommand }
 
 // Fields returns how many of the index's first fields a shard must have to answer the command. It is at least 1.
 func (c *Call) Fields() int {
-	if c.IsInfo() {
+	switch c.command {
+	case infoCommand:
 		return len(c.index.Fields)
+	case tagsCommand:
+		return c.tagField + 1
 	}
 	last := c.query.LastField()
 	for i := range c.columns {

@@ -9,7 +9,7 @@ import (
 // A user would not learn what is wrong with a command, or an option would be ignored silently.
 func TestRefusals(t *testing.T) {
 	newCluster(t, 1, jsonDefinition).check([]exchange{
-		{"FT.SEARCH idx", "ERR wrong number of arguments for FT.SEARCH, FT.AGGREGATE or FT.INFO"},
+		{"FT.SEARCH idx", "ERR wrong number of arguments for FT.SEARCH, FT.AGGREGATE, FT.INFO or FT.TAGVALS"},
 		{"FT.SEARCH idx * nonsense", "Unknown argument `nonsense` for FT.SEARCH"},
 		{"FT.SEARCH idx * WITHCURSOR", "Unknown argument `WITHCURSOR` for FT.SEARCH"},
 		{"FT.AGGREGATE idx * RETURN 0", "Unknown argument `RETURN` for FT.AGGREGATE"},
@@ -17,8 +17,10 @@ func TestRefusals(t *testing.T) {
 		{"FT.SEARCH idx * SUMMARIZE LEN 3", "SUMMARIZE is not supported"},
 		{"FT.SEARCH idx * WITHSCORES EXPLAINSCORE", "EXPLAINSCORE is not supported"},
 		{"FT.SEARCH idx * FORMAT EXPAND", "FORMAT EXPAND is not supported"},
-		{"FT.SEARCH idx word SCORER TFIDF", "SCORER TFIDF is not supported: the only scorer is BM25STD"},
-		{"FT.AGGREGATE idx word SCORER TFIDF ADDSCORES", "SCORER TFIDF is not supported: the only scorer is BM25STD"},
+		{"FT.SEARCH idx word SCORER DISMAX", "SCORER DISMAX is not supported: use BM25STD, TFIDF or TFIDF.DOCNORM"},
+		{"FT.AGGREGATE idx word SCORER BM25 ADDSCORES", "SCORER BM25 is not supported: use BM25STD, TFIDF or TFIDF.DOCNORM"},
+		{"FT.TAGVALS idx none", "No such field"},
+		{"FT.TAGVALS idx name", "Not a tag field"},
 		{"FT.SEARCH idx * LIMIT 0", "Bad arguments for LIMIT: Expected an argument, but none provided"},
 		{"FT.SEARCH idx * LIMIT -1 1", "Bad arguments for LIMIT: expected an integer of at least 0, got `-1`"},
 		{"FT.SEARCH idx * LIMIT 1 0", "The `offset` of the LIMIT must be 0 when `num` is 0"},
@@ -45,7 +47,7 @@ func TestRefusals(t *testing.T) {
 
 // Libraries would not notice that their index is missing, or that their query or path is wrong.
 func TestErrorsThatLibrariesLookFor(t *testing.T) {
-	if got := UnknownIndex(split("ft.info idx")).Error(); got != "Unknown index name" {
+	if got := UnknownIndex(split("ft.info idx")).Error(); got != "Unknown index name: Index not found" {
 		t.Errorf("FT.INFO: got %s", got)
 	}
 	got := UnknownIndex(split("FT.SEARCH idx *")).Error()

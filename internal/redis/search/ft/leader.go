@@ -17,7 +17,7 @@ const indexWork = 40
 
 // Counts returns one tablet's word statistics, which scoring needs. v must show the state of s.
 func (c *Call) Counts(v eval.Placed, s *shard.View) (counts []byte, err error) {
-	if c.IsInfo() {
+	if c.query == nil {
 		return nil, errDamaged
 	}
 	err = c.evaluate(v, func(e *evaluation) { counts = appendCounts(nil, e.count(e.searches(s))) })
@@ -30,9 +30,12 @@ func (c *Call) Counts(v eval.Placed, s *shard.View) (counts []byte, err error) {
 // If the rows need more than room bytes, Part returns only that size. Otherwise needs is 0.
 func (c *Call) Part(v eval.Placed, s *shard.View, counts []byte, room int) (part []byte, needs int, err error) {
 	err = c.evaluate(v, func(e *evaluation) {
-		if c.IsInfo() {
+		switch c.command {
+		case infoCommand:
 			part = e.info(s).append(nil)
-		} else {
+		case tagsCommand:
+			part, needs = e.tags(e.searches(s), room)
+		default:
 			part, needs = e.rows(e.searches(s), counts, room)
 		}
 	})

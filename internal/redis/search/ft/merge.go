@@ -19,8 +19,11 @@ const rowBytes = int(unsafe.Sizeof(row{}))
 // Merge returns the result for the parts of all tablets. Rows with the same key count once. The merge and the result take at most room
 // bytes. Unless it is one of FT.AGGREGATE, the result refers to the parts.
 func (c *Call) Merge(parts [][]byte, room int) (*Result, error) {
-	if c.IsInfo() {
+	switch c.command {
+	case infoCommand:
 		return c.mergeInfo(parts)
+	case tagsCommand:
+		return c.mergeTags(parts, room)
 	}
 	rows, total, err := c.collect(parts, room)
 	if err != nil {

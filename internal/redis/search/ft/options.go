@@ -18,13 +18,16 @@ var unsupported = []string{
 	"highlight", "summarize", "payload", "withpayloads", "explainscore", "expander", "withschema", "withrawids", "bm25std_tanh_factor",
 }
 
+// scorers has the scorers by their names, and the default one under "".
+var scorers = map[string]shard.Scorer{"": shard.BM25, "BM25STD": shard.BM25, "TFIDF": shard.TFIDF, "TFIDF.DOCNORM": shard.TFIDFByLength}
+
 // parser reads the options of FT.SEARCH or FT.AGGREGATE, which may come in any order. Then it completes the Call.
 type parser struct {
 	*Call
 	words
 
 	options     query.Options
-	scorer      string
+	scorerName  string
 	noStopWords bool
 	inFields    map[string]bool // or nil
 	filters     []func(*query.Query) error
@@ -72,9 +75,9 @@ func (p *parser) parse(text string) (err error) {
 		usesScores = p.completeAggregate()
 	}
 	p.scored = usesScores && p.rows > 0 && shard.ScoringOf(p.index, p.query) != shard.Zero
-	// redis-py names TFIDF in every FT.AGGREGATE, so a scorer without an effect must pass.
-	if p.scored && p.scorer != "" && !strings.EqualFold(p.scorer, "BM25STD") {
-		p.fail("SCORER %.64s is not supported: the only scorer is BM25STD", p.scorer)
+	var known bool
+	if p.scorer, known = scorers[strings.ToUpper(p.scorerName)]; !known && p.scored { // any scorer passes if it has no effect
+		p.fail("SCORER %.64s is not supported: use BM25STD, TFIDF or TFIDF.DOCNORM", p.scorerName)
 	}
 	return p.err
 }
@@ -106,7 +109,7 @@ func (p *parser) commonOption() bool {
 	case p.accept("nostopwords"):
 		p.noStopWords = true
 	case p.accept("scorer"):
-		p.scorer = p.next("SCORER")
+		p.scorerName = p.next("SCORER")
 	case p.accept("inkeys"):
 		p.keys = setOf(p.counted("INKEYS"))
 	case p.accept("infields"):

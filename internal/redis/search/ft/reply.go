@@ -15,11 +15,12 @@ const (
 	fieldBytes = 48
 )
 
-// Result is the result of a command. One of hits, table and info is set.
+// Result is the result of a command. One of hits, table, info and tags is set.
 type Result struct {
 	hits  *hits
 	table *aggregate.Table
 	info  *description
+	tags  []byte // the whole reply
 	bytes int
 	// next is the first row of the table that AppendNext has not appended.
 	next int
@@ -33,6 +34,8 @@ func (r *Result) Append(out []byte, resp3 bool) []byte {
 	switch {
 	case r.info != nil:
 		return r.info.appendReply(out, resp3)
+	case r.tags != nil:
+		return append(out, r.tags...)
 	case r.hits != nil:
 		return r.hits.appendReply(out, resp3)
 	}

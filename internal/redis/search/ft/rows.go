@@ -75,7 +75,7 @@ func (e *evaluation) choose(search *shard.Search, counts *shard.Counts, alone bo
 		m.DropDistant(by, c.rows)
 	}
 	if c.scored {
-		m.Score(counts)
+		m.Score(c.scorer, counts)
 	}
 	if alone && nearest == nil {
 		s.skipped = c.offset

@@ -1,8 +1,15 @@
 package ft
 
 import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/quorddb/quord/internal/base/seed"
 )
 
 // Clients would get other documents, fields or orders from FT.SEARCH than from Redis.
@@ -117,5 +124,43 @@ func TestRESP3(t *testing.T) {
 		if got, want := c.reply(command, true), "{attributes [] format STRING results ["+results+"] total_results :1 warning []}"; got != want {
 			t.Errorf("%s:\ngot  %s\nwant %s", command, got, want)
 		}
+	}
+}
+
+// Redis takes $t for $.t in an index and in RETURN. The index would stay empty without any error.
+func TestPathsWithoutTheirFirstDot(t *testing.T) {
+	check(t, "ON JSON SCHEMA $t AS t TAG $a.n[*] AS n NUMERIC", []string{`JSON.SET j $ {"t":"x","a":{"n":[1,2]},"u":"y"}`}, []exchange{
+		{"FT.SEARCH idx '@t:{x} @n:[2 2]' RETURN 2 t $u", "[:1 j [t x $u y]]"},
+	})
+}
+
+// A document with a vector for each of its passages is found once, at the distance of the nearest.
+func TestSeveralVectorsInADocument(t *testing.T) {
+	for _, algorithm := range []string{"FLAT", "HNSW"} {
+		var writes []string
+		nearest := map[string]int{}
+		for i := range 150 {
+			key, chunks := fmt.Sprintf("d%03d", i), []string{`{"v":null}`}
+			nearest[key] = math.MaxInt
+			for range 1 + seed.Rand.IntN(9) {
+				x, y := seed.Rand.IntN(60), seed.Rand.IntN(60)
+				chunks, nearest[key] = append(chunks, fmt.Sprintf(`{"v":[%d,%d]}`, x, y)), min(nearest[key], x*x+y*y)
+			}
+			writes = append(writes, fmt.Sprintf(`JSON.SET %s $ {"n":%d,"chunks":[%s]}`, key, i, strings.Join(chunks, ",")))
+		}
+		keys := slices.SortedFunc(maps.Keys(nearest), func(a, b string) int { return cmp.Or(nearest[a]-nearest[b], strings.Compare(a, b)) })
+		reply := func(keys []string) string {
+			rows := fmt.Sprint("[:", len(keys))
+			for _, key := range keys {
+				rows += fmt.Sprintf(" %s [d %d]", key, nearest[key])
+			}
+			return rows + "]"
+		}
+		const shown = " SORTBY d RETURN 1 d LIMIT 0 200" + atOrigin
+		check(t, "ON JSON SCHEMA $.n AS n NUMERIC $.chunks[*].v AS v VECTOR "+algorithm+" 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2", writes, []exchange{
+			{"FT.SEARCH idx '*=>[KNN 40 @v $v AS d]'" + shown, reply(keys[:40])},
+			{"FT.SEARCH idx '@n:[70 70]=>[KNN 5 @v $v AS d]'" + shown, reply([]string{"d070"})},
+			{"FT.SEARCH idx '@v:[VECTOR_RANGE 900 $v]=>{$YIELD_DISTANCE_AS:d}'" + shown, reply(slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return nearest[key] > 900 }))},
+		})
 	}
 }

@@ -88,7 +88,8 @@ func (c *chunk) allowed(set []uint64, buffer *[maxRows]uint8) []uint8 {
 	if words := set[first:min(last+1, len(set))]; sparse(words) {
 		for i, word := range words {
 			for ; word != 0; word &= word - 1 {
-				if row, found := slices.BinarySearch(c.documents, uint32(first+i)*64+uint32(bits.TrailingZeros64(word))); found {
+				document := uint32(first+i)*64 + uint32(bits.TrailingZeros64(word))
+				for row, _ := slices.BinarySearch(c.documents, document); row < len(c.documents) && c.documents[row] == document; row++ {
 					buffer[n] = uint8(row)
 					n++
 				}

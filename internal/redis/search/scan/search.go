@@ -13,7 +13,7 @@ type Search struct {
 	// Allowed is the bit set of the documents that take part: document d has the bit d%64 of the word d/64. Documents beyond its
 	// end do not take part.
 	Allowed []uint64
-	// Exact returns the Distance between Vector and the vector that was added for an allowed document. It may round it to float32.
+	// Exact returns the Distance between Vector and the nearest vector of an allowed document. It may round it to float32.
 	// A search calls it at most once for a document, and does not count its time.
 	Exact func(document uint32) float64
 	// Spend is told the estimated time of the search's own work, about every 10 µs. It may be nil.
@@ -40,8 +40,12 @@ func (v View) Nearest(s *Search, k int, sieve bool) []Hit {
 	var hits []Hit
 	nearest := smallest{k: k}
 	v.scan(work, sieve && v.dimensions >= minSieveDimensions, math.Inf(1), func(c candidate) float64 {
-		hits = appendHeld(work, hits, Hit{c.document, c.low})
-		nearest.add(work, c.high)
+		if last := len(hits) - 1; last >= 0 && hits[last].Document == c.document { // a document counts once towards k
+			hits[last].Distance = min(hits[last].Distance, c.low)
+		} else {
+			hits = appendHeld(work, hits, Hit{c.document, c.low})
+			nearest.add(work, c.high)
+		}
 		return nearest.limit()
 	})
 	hits = sortedWithin(work, hits, nearest.limit())
@@ -74,8 +78,12 @@ func sortedWithin(work *meter, hits []Hit, limit float64) []Hit {
 func (v View) Within(s *Search, radius float64, distances bool) []Hit {
 	work := &meter{search: s}
 	var hits []Hit
+	decided := int64(-1) // the latest document
 	v.scan(work, false, radius, func(c candidate) float64 {
-		if !distances && c.high <= radius {
+		if int64(c.document) == decided {
+			return radius
+		}
+		if decided = int64(c.document); !distances && c.high <= radius {
 			hits = appendHeld(work, hits, Hit{c.document, math.NaN()})
 		} else if distance := s.Exact(c.document); distance <= radius {
 			hits = appendHeld(work, hits, Hit{c.document, distance})
@@ -86,7 +94,7 @@ func (v View) Within(s *Search, radius float64, distances bool) []Hit {
 	return hits
 }
 
-// scan calls visit for each allowed document whose distance can be at most limit, in ascending order. visit returns the new limit.
+// scan calls visit for each vector of an allowed document whose distance can be at most limit, by ascending documents. visit returns the new limit.
 func (v View) scan(work *meter, sieve bool, limit float64, visit func(candidate) float64) {
 	v.checkDimensions(work.search.Vector)
 	space := rotate(v.metric, work.search.Vector)

@@ -9,7 +9,7 @@ import (
 // MaxDimensions is the most dimensions that a vector may have.
 const MaxDimensions = 32768
 
-// A Set holds the codes of the vectors of one field, at most one for each document. It only grows; Compact leaves vectors behind.
+// A Set holds the codes of the vectors of one field. A document may have several. It only grows; Compact leaves vectors behind.
 type Set struct {
 	view View
 	room int   // the free rows of view.last
@@ -33,8 +33,8 @@ func New(dimensions int, m Metric) *Set {
 	return &Set{view: View{dimensions: dimensions, metric: m}}
 }
 
-// Add adds the vector of a document, and does not keep v. It panics unless v has the set's dimensions and the document is above all
-// earlier ones. v must be finite.
+// Add adds a vector of a document, and does not keep v. It panics unless v has the set's dimensions and the document is below no
+// earlier one. v must be finite.
 func (s *Set) Add(document uint32, v []float64) {
 	s.view.checkDimensions(v)
 	m := s.view.last.mean
@@ -63,7 +63,7 @@ func (s *Set) Add(document uint32, v []float64) {
 // extend returns a new row of zeros in a chunk with the given mean.
 func (s *Set) extend(document uint32, m *mean) (c *chunk, row int) {
 	c = &s.view.last
-	if n := len(c.documents); n > 0 && document <= c.documents[n-1] {
+	if n := len(c.documents); n > 0 && document < c.documents[n-1] {
 		panic(fmt.Sprintf("scan: document %d follows document %d", document, c.documents[n-1]))
 	}
 	if m != c.mean {
@@ -95,7 +95,7 @@ func (s *Set) closeLast() {
 func (s *Set) View() View { return s.view }
 
 // Compact returns a new set with the documents that renumber keeps, under their new numbers. The numbers must keep their order.
-// It calls renumber once for each document, in ascending order, and leaves s unchanged.
+// It calls renumber once for each vector, in ascending order, and leaves s unchanged.
 func (s *Set) Compact(renumber func(document uint32) (uint32, bool)) *Set {
 	compact := New(s.view.dimensions, s.view.metric)
 	for from := range s.view.chunks {

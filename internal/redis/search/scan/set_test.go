@@ -114,7 +114,7 @@ func TestMisusePanics(t *testing.T) {
 		"no dimensions":       func() { New(0, L2) },
 		"too many dimensions": func() { New(MaxDimensions+1, L2) },
 		"a short vector":      func() { s.Add(9, []float64{1}) },
-		"a document twice":    func() { s.Add(8, []float64{1, 2}) },
+		"an earlier document": func() { s.Add(7, []float64{1, 2}) },
 		"a long query":        func() { s.View().Nearest(&Search{Vector: make([]float64, 65)}, 1, false) },
 		"a changed order":     func() { s.Compact(func(document uint32) (uint32, bool) { return 10 - document, true }) },
 		"unequal vectors":     func() { Distance(L2, []float64{1}, []float64{1, 2}) },

@@ -46,8 +46,19 @@ func (r *reader) pathAndName(f *Field, on Source) {
 		if err != nil {
 			r.fail("Invalid JSONPath '%.64s' in attribute '%.64s': %v", f.Path, f.Name, err)
 		}
-		f.JSONPath = path
+		f.JSONPath = SearchPath(f.Path, path, &jsontext.Meter{Left: jsontext.MaxWork / MaxFields})
 	}
+}
+
+// SearchPath returns the meaning that a compiled path has in search. As in Redis, $name means $.name there, while the JSON commands take it
+// for a member "$name". It never fails, because the format fixes which definitions are valid.
+func SearchPath(text string, compiled jsonpath.Path, m *jsontext.Meter) jsonpath.Path {
+	if rest, rooted := strings.CutPrefix(text, "$"); rooted && compiled.Legacy {
+		if path, err := jsonpath.Compile([]byte("$."+rest), m); err == nil {
+			return path
+		}
+	}
+	return compiled
 }
 
 func (r *reader) fieldType(f *Field) {

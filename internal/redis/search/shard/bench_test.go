@@ -38,7 +38,7 @@ func BenchmarkBestTen(b *testing.B) {
 			host, matches := &testHost{}, 0
 			for b.Loop() {
 				m := view.Search(host, 0).Match(q)
-				m.Score(nil)
+				m.Score(BM25, nil)
 				m.Best(10, byScore(m))
 				matches = m.Len()
 			}

@@ -33,7 +33,7 @@ func (s *Shard) Compact(keep func(slot uint16) bool) *Shard {
 	next, numbers := New(s.index), make(renumbering, s.places.len())
 	for old := range s.present {
 		if place := s.places.at(old); keep(slotOf(place)) {
-			next.add(&entry{place, s.fingerprints[old], s.sizes[old], s.lengths[old], s.expiries.of(old), s.reason(old)})
+			next.add(&entry{place, s.fingerprints[old], s.sizes[old], s.lengths[old], s.peaks[old], s.expiries.of(old), s.reason(old)})
 			numbers[old] = uint32(next.places.len())
 			if document := numbers[old] - 1; s.doubted.has(old) {
 				next.doubted = next.doubted.covering(document)

@@ -45,11 +45,15 @@ func (m *Matches) addDistances(n *query.Node) {
 	}
 }
 
-// measure reads the vector of a document that has one, and returns its distance. As in Redis, only FLOAT64 has more digits than a float32.
+// measure reads the vectors of a document that has some, and returns the distance of the nearest. As in Redis, only FLOAT64 has more
+// digits than a float32.
 func (s *Search) measure(d *distance, document uint32) float64 {
 	options := &s.view.index.Fields[d.field].Vector
-	s.spend(stepTime + options.Dimensions)
-	exact := scan.Distance(metrics[options.Metric], d.vector, s.host.Vector(s.Place(document), d.field))
+	exact := math.Inf(1)
+	for vector := range slices.Chunk(s.host.Vector(s.Place(document), d.field), options.Dimensions) {
+		s.spend(stepTime + options.Dimensions)
+		exact = min(exact, scan.Distance(metrics[options.Metric], d.vector, vector))
+	}
 	if options.Type == schema.Float64 {
 		return exact
 	}

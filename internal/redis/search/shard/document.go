@@ -46,7 +46,7 @@ type Values struct {
 	Present bool
 	// Texts are the values of a TEXT or TAG field, before they are split.
 	Texts [][]byte
-	// Numbers are the values of a NUMERIC field, none of which is NaN. For a VECTOR field they are the components, which are finite.
+	// Numbers are the values of a NUMERIC field, none of which is NaN. For a VECTOR field they are the finite components of its vectors.
 	Numbers []float64
 	// Points are the values of a GEO field. They are valid.
 	Points []geo.Point

@@ -3,6 +3,7 @@ package shard
 import (
 	"math"
 	"math/bits"
+	"slices"
 
 	"github.com/quorddb/quord/internal/redis/geo"
 	"github.com/quorddb/quord/internal/redis/search/scan"
@@ -63,9 +64,12 @@ func (s *Shard) prepare() {
 	}
 }
 
-// addFields adds the values of a new document, and returns its length: the number of its words, each with the weight of its field.
-func (s *Shard) addFields(document uint32, fields []Values) uint32 {
+// addFields adds the values of a new document, and returns its length: the number of its words, each with the weight of its field. It also
+// returns the result of peakOf.
+func (s *Shard) addFields(document uint32, fields []Values) (_, peak uint32) {
 	var length uint64
+	var room [256]uint64
+	words := room[:0]
 	for i := range fields {
 		f, to, v := &s.index.Fields[i], &s.fields[i], &fields[i]
 		if !v.Present {
@@ -85,7 +89,9 @@ func (s *Shard) addFields(document uint32, fields []Values) uint32 {
 			}
 		case f.NoIndex:
 		case f.Type == schema.Text:
-			length += s.addWords(document, i, v.Texts)
+			before := len(words)
+			words = s.addWords(words, document, i, v.Texts)
+			length += uint64(len(words)-before) * uint64(s.textFields.weights[s.textFields.ordinals[i]])
 		case f.Type == schema.Tag:
 			s.addTags(document, i, v.Texts)
 		case f.Type == schema.Geo:
@@ -94,25 +100,28 @@ func (s *Shard) addFields(document uint32, fields []Values) uint32 {
 			}
 		case f.Type == schema.Vector:
 			to.values.documents = append(to.values.documents, document)
-			to.vectors.Add(document, v.Numbers)
+			for vector := range slices.Chunk(v.Numbers, f.Vector.Dimensions) {
+				to.vectors.Add(document, vector)
+			}
 		}
 	}
-	return uint32(min(length, math.MaxUint32))
+	return uint32(min(length, math.MaxUint32)), peakOf(words)
 }
 
-// addWords adds the texts of a TEXT field, and returns their contribution to the length of the document.
-func (s *Shard) addWords(document uint32, field int, values [][]byte) (length uint64) {
+// addWords adds the texts of a TEXT field, and appends their words to a list for peakOf.
+func (s *Shard) addWords(words []uint64, document uint32, field int, values [][]byte) []uint64 {
 	ordinal := s.textFields.ordinals[field]
 	var first, position uint64
 	for _, value := range values {
 		for i, word := range s.splitter.Words(&s.index.Fields[field], value) {
 			position = first + uint64(i)
-			s.words.note(s.words.number(word), occurrence{position<<s.textFields.bits | uint64(ordinal), document})
-			length++
+			number := s.words.number(word)
+			s.words.note(number, occurrence{position<<s.textFields.bits | uint64(ordinal), document})
+			words = append(words, uint64(number)<<32|uint64(s.textFields.weights[ordinal]))
 		}
 		first = position + textGap
 	}
-	return length * uint64(s.textFields.weights[ordinal])
+	return words
 }
 
 func (s *Shard) addTags(document uint32, field int, values [][]byte) {

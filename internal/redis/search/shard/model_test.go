@@ -284,7 +284,7 @@ func (c *comparison) check(q *query.Query, n int) bool {
 		for _, v := range views {
 			s := c.search(v)
 			m := s.Match(q)
-			m.Score(counts)
+			m.Score(BM25, counts)
 			for document := range m.All {
 				scores[string(s.Key(document))] = m.ScoreOf(document)
 			}

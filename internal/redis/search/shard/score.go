@@ -8,7 +8,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/search/query"
 )
 
-// Scores are those of Redis's BM25STD. Each term that a document matches adds
+// By default, scores are those of Redis's BM25STD. Each term that a document matches adds
 //
 //	weight × idf × f × (k1 + 1) / (f + k1 × (1 - b + b × length / average length))    with idf = ln(1 + (N - n + 0.5) / (n + 0.5))
 //
@@ -40,6 +40,7 @@ func (c *scores) rank(document uint32) int {
 type scorer struct {
 	*Search
 	scores
+	kind   Scorer
 	counts *Counts
 	// k1 × (1 - b + b × length / average length) is base + perLength × length.
 	base, perLength float64
@@ -52,7 +53,7 @@ type scorer struct {
 const matched = 1 << 63
 
 // Score calculates the scores of the documents, from the counts of all shards. If counts is nil or lacks a term, it uses those of the search.
-func (m *Matches) Score(counts *Counts) {
+func (m *Matches) Score(kind Scorer, counts *Counts) {
 	s := m.search
 	if m.count == 0 {
 		return
@@ -60,7 +61,7 @@ func (m *Matches) Score(counts *Counts) {
 	if counts == nil {
 		counts = &Counts{Documents: uint64(s.liveCount), Length: s.totalLength}
 	}
-	c := &scorer{Search: s, counts: counts, base: bm25K1, tallies: makeHeld[uint64](s, m.count), tallied: makeHeld[uint32](s, m.count)[:0]}
+	c := &scorer{Search: s, kind: kind, counts: counts, base: bm25K1, tallies: makeHeld[uint64](s, m.count), tallied: makeHeld[uint32](s, m.count)[:0]}
 	c.scores = scores{m.set, makeHeld[uint32](s, len(m.set)), makeHeld[float64](s, m.count)}
 	if counts.Length > 0 { // otherwise every document has the average length
 		c.base, c.perLength = bm25K1*(1-bm25B), float64(bm25K1*bm25B*float64(counts.Documents))/float64(counts.Length)
@@ -72,6 +73,9 @@ func (m *Matches) Score(counts *Counts) {
 	set := s.clone(m.set)
 	c.add(m.root, set, s.view.index.Score)
 	s.release(set)
+	if kind != BM25 {
+		c.divide(m.root)
+	}
 	s.hold(-int(bytesOf(c.tallies) + bytesOf(c.tallied)))
 	m.scores = &scores{c.set, c.before, c.values}
 }
@@ -176,6 +180,9 @@ func (c *scorer) addTerm(t *term, set bitset, weight float64) {
 
 // idf returns the idf of a term that n documents have.
 func (c *scorer) idf(n uint64) float64 {
+	if c.kind != BM25 {
+		return float64(bits.Len64(1+c.counts.Documents/max(n, 1)) - 1)
+	}
 	c.spend(logTime)
 	without := max(c.counts.Documents, n) - n
 	return elementary.Log(1 + (float64(without)+0.5)/(float64(n)+0.5))
@@ -183,6 +190,9 @@ func (c *scorer) idf(n uint64) float64 {
 
 // addTo adds the score of one term to a document. weight includes the idf.
 func (c *scorer) addTo(document uint32, weight, f float64) {
-	c.spend(scoreTime)
+	if c.spend(scoreTime); c.kind != BM25 {
+		c.values[c.rank(document)] += float64(weight * f)
+		return
+	}
 	c.values[c.rank(document)] += weight * f * (bm25K1 + 1) / (f + c.base + float64(c.perLength*float64(c.lengths[document])))
 }

@@ -11,7 +11,7 @@ type Host interface {
 	Spend(nanoseconds int) (sum int)
 	// Hold is told of memory before it is allocated. A negative number gives memory back.
 	Hold(bytes int)
-	// Vector returns the vector of a document in a field, as it was given to Put. It may reuse the memory at its next call.
+	// Vector returns the vectors of a document in a field, as they were given to Put. It may reuse the memory at its next call.
 	Vector(at Place, field int) []float64
 }
 

@@ -36,7 +36,7 @@ func TestScores(t *testing.T) {
 	} {
 		q := parse(t, x, c.query, nil)
 		m := view.Search(&testHost{}, 0).Match(q)
-		m.Score(nil)
+		m.Score(BM25, nil)
 		if short, long := m.ScoreOf(0), m.ScoreOf(1); math.Abs(short-c.short) > 1e-12 || math.Abs(long-c.long) > 1e-12 {
 			t.Errorf("%s: got %v and %v, want %v and %v", c.query, short, long, c.short, c.long)
 		}
@@ -110,7 +110,7 @@ func TestLargeQueriesHoldFewSets(t *testing.T) {
 	for _, query := range []string{deep, strings.Join(wide, "|")} {
 		host := &testHost{}
 		m := s.View().Search(host, 0).Match(parse(t, x, query, nil))
-		m.Score(nil)
+		m.Score(BM25, nil)
 		best := m.Best(math.MaxInt, byScore(m))
 		if len(best) != 121*n/4096 || host.peak > 100*len(best)+20*n/8 || host.longest > 50_000 || host.spent < 100_000 {
 			t.Errorf("%.40s: %d documents, with %+v", query, len(best), *host)
@@ -126,7 +126,7 @@ func TestAnEndedSearchHoldsNoLock(t *testing.T) {
 	ends := func(limit int) (ended bool) {
 		defer func() { ended = recover() != nil }()
 		m := s.View().Search(&testHost{limit: limit}, 0).Match(q)
-		m.Score(nil)
+		m.Score(BM25, nil)
 		m.Best(10, byScore(m))
 		return false
 	}

@@ -16,7 +16,8 @@ type documents struct {
 	// These are only appended to, apart from the expiries.
 	places   texts // by document, see appendPlace
 	lengths  []uint32
-	reasons  column // of the failures
+	peaks    []uint32 // see peakOf
+	reasons  column   // of the failures
 	expiries expiries
 
 	// live covers all documents, and failed only those up to the last failure.
@@ -102,7 +103,7 @@ func (s *Shard) Put(d *Document) {
 		s.prepare()
 	}
 	if e.size = uint32(min(d.Size(s.index), math.MaxInt32)); d.Failure == "" {
-		e.length = s.addFields(uint32(s.places.len()), d.Fields)
+		e.length, e.peak = s.addFields(uint32(s.places.len()), d.Fields)
 	}
 	s.add(&e)
 	s.measure()
@@ -110,11 +111,11 @@ func (s *Shard) Put(d *Document) {
 
 // entry holds a document's data other than its fields.
 type entry struct {
-	place        []byte
-	fingerprint  xxh3.Uint128
-	size, length uint32
-	expiry       expiry
-	reason       []byte // is empty unless the document has failed
+	place              []byte
+	fingerprint        xxh3.Uint128
+	size, length, peak uint32
+	expiry             expiry
+	reason             []byte // is empty unless the document has failed
 }
 
 // add gives a document the next number.
@@ -124,6 +125,7 @@ func (s *Shard) add(e *entry) {
 	document := s.places.add(e.place)
 	*cell = document + 1
 	s.fingerprints, s.sizes, s.lengths = append(s.fingerprints, e.fingerprint), append(s.sizes, e.size), append(s.lengths, e.length)
+	s.peaks = append(s.peaks, e.peak)
 	s.expiries.set(document, e.expiry)
 	s.live, s.totalSize, s.view = s.live.covering(document), s.totalSize+int64(e.size), nil
 	if len(e.reason) > 0 {
@@ -193,7 +195,7 @@ func (s *Shard) Bytes() int64 { return s.bytes }
 func (s *Shard) measure() {
 	const helperBytes = 512 // of the splitter, the stemmer and the textFields
 	copied := bytesOf(s.live) + bytesOf(s.failed) + bytesOf(s.expiries.blocks) + int64(len(s.fields))*int64(unsafe.Sizeof(fieldView{}))
-	s.bytes = emptyBytes + helperBytes + copied + s.places.bytes() + bytesOf(s.lengths) + s.reasons.bytes() + s.expiries.bytes() +
+	s.bytes = emptyBytes + helperBytes + copied + s.places.bytes() + bytesOf(s.lengths) + bytesOf(s.peaks) + s.reasons.bytes() + s.expiries.bytes() +
 		bytesOf(s.live) + bytesOf(s.failed) + bytesOf(s.byPlace) + bytesOf(s.fingerprints) + bytesOf(s.sizes) + bytesOf(s.fields) +
 		s.words.bytes()
 	for i := range s.fields {

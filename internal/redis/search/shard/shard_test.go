@@ -126,7 +126,7 @@ func TestViewsAreSearchedWhileTheShardChanges(t *testing.T) {
 		searches.Go(func() {
 			for range 200 {
 				m := view.Search(&testHost{}, 0).Match(q)
-				if m.Score(nil); m.Len() != want {
+				if m.Score(BM25, nil); m.Len() != want {
 					t.Errorf("%d documents match, want %d", m.Len(), want)
 					return
 				}

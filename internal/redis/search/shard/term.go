@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"iter"
+	"slices"
 	"unsafe"
 
 	"github.com/quorddb/quord/internal/redis/search/query"
@@ -108,6 +109,31 @@ func (s *Search) expand(l *lexicon, n *query.Node) (kind byte, words []uint32) {
 		}
 	}
 	return kind, words
+}
+
+// Tags yields the tags that the live documents have in a TAG field, in no particular order. They must not be modified.
+func (s *Search) Tags(field int) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		if s.liveCount == 0 {
+			return
+		}
+		t := term{lexicon: &s.view.fields[field].tags, words: []uint32{0}}
+		for word := range uint32(t.lexicon.words.len()) {
+			if t.words[0] = word; s.isLive(&t) && !yield(t.lexicon.words.at(word)) {
+				return
+			}
+		}
+	}
+}
+
+// isLive reports whether a live document has a term.
+func (s *Search) isLive(t *term) bool {
+	for batch := range s.occurrences(t) {
+		if slices.ContainsFunc(batch, func(o occurrence) bool { return s.live.has(o.document) }) {
+			return true
+		}
+	}
+	return false
 }
 
 // occurrences yields those of all words of a term, also in documents that are not live. A batch is valid until the next one.

@@ -1,0 +1,123 @@
+package shard
+
+import (
+	"math"
+	"slices"
+
+	"github.com/quorddb/quord/internal/redis/search/query"
+	"github.com/quorddb/quord/internal/redis/search/schema"
+)
+
+// With Redis's TFIDF, each term that a document matches adds
+//
+//	weight × idf × f / (norm × slop)    with idf = floor(log2(1 + N / n))
+//
+// The names are those of score.go. The norm is the f of the document's most frequent word, or with TFIDF.DOCNORM its length. A document
+// without words has the score 0. The slop grows with the distances between the words of the query.
+//
+// Departs from Redis: Redis pairs the words for the slop in the order of their frequencies, and counts positions across fields. Its norm
+// also counts the words with one stem together.
+
+// Scorer selects the formula of the scores.
+type Scorer uint8
+
+// The scorers.
+const (
+	BM25 Scorer = iota
+	TFIDF
+	TFIDFByLength
+)
+
+// peakOf returns the highest f among the words of a document. Each of its occurrences is the number of a word in the upper half, and its
+// weight in the lower one. peakOf sorts them.
+func peakOf(occurrences []uint64) uint32 {
+	slices.Sort(occurrences)
+	var peak, f uint64
+	for i, o := range occurrences {
+		if i > 0 && o>>32 != occurrences[i-1]>>32 {
+			f = 0
+		}
+		f += o & math.MaxUint32
+		peak = max(peak, f)
+	}
+	return uint32(min(peak, math.MaxUint32))
+}
+
+// divide divides the sums of the terms by the norm and the slop of their documents.
+func (c *scorer) divide(root *step) {
+	norms := c.peaks
+	if c.kind == TFIDFByLength {
+		norms = c.lengths
+	}
+	c.eachTerm(root, func(*term) {}) // load the terms first: they outlive the locators' memory
+	before, rank := c.held, 0
+	var words []locator
+	for _, child := range root.children {
+		if child.Kind == query.Optional {
+			child = child.children[0]
+		}
+		if len(root.children) > 1 && c.hasOnlyWords(child) {
+			words = appendHeld(c.Search, words, c.newLocator(child))
+		}
+	}
+	for document := range c.set.ascending {
+		if c.spend(scoreTime); norms[document] == 0 {
+			c.values[rank] = 0
+		} else {
+			c.values[rank] /= float64(norms[document]) * c.slop(root, words, document)
+		}
+		rank++
+	}
+	c.hold(before - c.held)
+}
+
+// hasOnlyWords reports whether a step can have a locator.
+func (s *Search) hasOnlyWords(st *step) bool {
+	if hasTerms(st.Node) {
+		return s.view.index.Fields[st.Fields[0]].Type == schema.Text
+	}
+	return (st.Kind == query.And || st.Kind == query.Or) && !slices.ContainsFunc(st.children, func(child *step) bool { return !s.hasOnlyWords(child) })
+}
+
+// slop takes the root's words that a document has in pairs, and returns the root of the sum of their squared distances. Without a pair, it
+// is one less than the number of the clauses that match, but at least 1. Documents must come in ascending order.
+func (s *Search) slop(root *step, words []locator, document uint32) float64 {
+	var first *locator
+	squares, clauses := 0.0, 0
+	for i := range words {
+		l := &words[i]
+		if s.locate(l, document); len(l.positions) == 0 {
+			continue
+		}
+		if clauses++; first == nil {
+			first = l
+			continue
+		}
+		gap := float64(leastGap(first.positions, l.positions))
+		first, squares = nil, squares+float64(gap*gap)
+	}
+	if root.Kind == query.And {
+		clauses = len(root.children)
+	}
+	if squares == 0 {
+		return float64(max(clauses-1, 1))
+	}
+	return math.Floor(math.Sqrt(squares))
+}
+
+// leastGap returns the least distance between the positions of two locators. For a word in a later field it counts only the words before it
+// in that field.
+func leastGap(a, b []uint64) uint64 {
+	least := uint64(math.MaxUint32)
+	for len(a) > 0 && len(b) > 0 {
+		if a[0] > b[0] {
+			a, b = b, a
+		}
+		gap := b[0] - a[0]
+		if a[0]>>32 != b[0]>>32 {
+			gap = b[0]&math.MaxUint32 + 1
+		}
+		least, a = min(least, gap), a[1:]
+	}
+	return least
+}
