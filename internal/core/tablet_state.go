@@ -104,6 +104,7 @@ func (c *Core) groupConfig(t uint32) tablet.Config {
 		Flushed: func(changes []kv.Op) { p.shards.Note(changes) },
 		Readers: func() bool { return hasReplicaReaders(c) }, Withheld: c.cfg.Withheld, CheckpointSoon: c.cfg.MovesSoon,
 		DiskLow: func() bool { return c.disk.low }, CopyLeft: func(n ident.NodeID) uint64 { return c.lags.CopyLeft(n, t) },
+		Unready: func(n ident.NodeID) bool { return p.shards.Ready() && c.census.Builds(n) },
 	}
 }
 

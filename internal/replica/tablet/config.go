@@ -46,6 +46,8 @@ type Config struct {
 	CheckpointSoon func()
 	// CopyLeft returns how many bytes of its snapshot the replica on a node still lacks, or 0 if that is unknown. It may be nil.
 	CopyLeft func(ident.NodeID) uint64
+	// Unready reports whether searches would have to wait if the replica on a node took over from this one. It may be nil.
+	Unready func(ident.NodeID) bool
 	// DiskLow reports whether the disk is almost full, so that no log is kept for absent voters. It may be nil. Lanes call it.
 	DiskLow func() bool
 	// Fetcher reads cold keys before they are needed; it may be nil.

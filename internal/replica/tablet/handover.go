@@ -122,7 +122,8 @@ func (g *Group) HandOver(now time.Duration, able func(ident.NodeID) bool) bool {
 }
 
 // askToLead asks the first of the voters that can take over leadership, and returns it. The voter must be able to lead
-// and have caught up. A transfer in progress is left alone; after a failed one, the next voter is asked.
+// and have caught up. An unready one is the last choice. A transfer in progress is left alone; after a failed one, the next
+// voter is asked.
 func (g *Group) askToLead(now time.Duration, voters []Replica, able func(ident.NodeID) bool) (Replica, bool) {
 	fit := slices.DeleteFunc(slices.Clone(voters), func(r Replica) bool {
 		return r.ID == g.replica || !able(r.Node) || !g.caughtUp(r.ID) || g.handover.pauses(now, r.ID)
@@ -133,15 +134,25 @@ func (g *Group) askToLead(now time.Duration, voters []Replica, able func(ident.N
 	if i := slices.IndexFunc(fit, func(r Replica) bool { return r.ID == g.handover.to }); i >= 0 {
 		return fit[i], true
 	}
-	g.startHandover(now, fit[0].ID)
-	return fit[0], true
+	next := fit[max(slices.IndexFunc(fit, func(r Replica) bool { return !g.unready(r) }), 0)]
+	g.startHandover(now, next.ID)
+	return next, true
 }
+
+// unready reports whether a replica should lead only if this one has to stop leading now.
+func (g *Group) unready(r Replica) bool { return g.cfg.Unready != nil && g.cfg.Unready(r.Node) }
+
+// unreadyReason is the reason of a Step that waits for an unready replica.
+const unreadyReason = "the next leader builds its search indexes"
 
 // handOverToRemaining transfers leadership to a voter that stays, because this replica is to be removed.
 func (g *Group) handOverToRemaining(now time.Duration, voters, surplus []Replica, able func(ident.NodeID) bool) (Step, string, bool) {
 	stays := slices.DeleteFunc(slices.Clone(voters), func(r Replica) bool {
 		return slices.ContainsFunc(surplus, func(x Replica) bool { return x.ID == r.ID })
 	})
+	if !slices.ContainsFunc(stays, func(r Replica) bool { return able(r.Node) && !g.unready(r) }) && slices.ContainsFunc(stays, g.unready) {
+		return InProgress, unreadyReason, true
+	}
 	if r, ok := g.askToLead(now, stays, able); ok {
 		return HandingOver, "to " + r.Node.Short() + ", as this replica is to go", true
 	}
@@ -171,6 +182,8 @@ func (g *Group) handOverToTarget(now time.Duration, targets []ident.NodeID, able
 			return CatchingUp, "the first target is behind"
 		case g.handover.pauses(now, r.ID):
 			return Settled, n.Short() + " has not taken over and is asked again later"
+		case g.handover.to != r.ID && g.unready(r):
+			return Settled, unreadyReason
 		case g.handover.to != r.ID:
 			g.startHandover(now, r.ID)
 		}

@@ -31,6 +31,7 @@ type Census struct {
 	node   *serving.Host
 	report func() indexing.Report
 	ticket uint64 // of the latest census
+	builds map[ident.NodeID]build
 
 	// These fields describe the running census. One runs only while callers wait.
 	callers []func(Result)
@@ -41,7 +42,7 @@ type Census struct {
 
 // New returns a Census. report describes the node's own shards.
 func New(node *serving.Host, report func() indexing.Report) *Census {
-	return &Census{node: node, report: report}
+	return &Census{node: node, report: report, builds: map[ident.NodeID]build{}}
 }
 
 // Take calls done once with the indexes of the cluster, perhaps before it returns. Callers share the census that is under way.
@@ -94,6 +95,7 @@ func (c *Census) Next() time.Duration {
 
 // NodeDown implements serving.Service.
 func (c *Census) NodeDown(id ident.NodeID) {
+	delete(c.builds, id)
 	delete(c.waiting, id)
 	c.Tick()
 }

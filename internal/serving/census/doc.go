@@ -4,7 +4,7 @@
 // ways:
 //
 //   - Its status carries a summary of at most a few hundred bytes, however many indexes there are. The cluster's health is derived from
-//     the summaries.
+//     the summaries, and a leader learns from them whether a node is ready to take over.
 //   - When an operator asks, a census requests a report on each index from all connected members, and adds the reports up.
 //
 // So search adds no periodic message, and the counts of documents never come from a status that predates a change of leader.
