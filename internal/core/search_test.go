@@ -262,7 +262,7 @@ func TestLargeResults(t *testing.T) {
 	w.storeHashes(n, numbered("any", 100), "n", "2", "filling", filling)
 	w.mustCount(n, 150)
 	s := within(600_000, "@n:[1 1]")
-	if reply := w.result(s); strings.Count(reply, filling) != 50 || s.Steps != 2 {
+	if reply := w.result(s); strings.Count(reply, filling) != 50 || s.Steps != 3 { // for the keys, for the content, and with more room
 		t.Errorf("after %d steps, the rows of one tablet are %.200q", s.Steps, reply)
 	}
 	w.mustFail("with rows that fit only for each tablet", within(600_000, "@n:[2 2]"), "more than 600000 bytes")

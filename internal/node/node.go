@@ -29,6 +29,7 @@ import (
 	"github.com/quorddb/quord/internal/front/server"
 	"github.com/quorddb/quord/internal/front/web"
 	"github.com/quorddb/quord/internal/node/config"
+	"github.com/quorddb/quord/internal/redis/search/ft"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/serving/family"
 	"github.com/quorddb/quord/internal/serving/indexing"
@@ -65,6 +66,7 @@ type Node struct {
 	outOfMemory atomic.Bool   // the data of the cluster exceeds maxmemory
 	busy        atomic.Uint64 // the bits of web.Machine.Busy
 	searchBytes atomic.Int64  // see SearchBytes
+	searches    ft.Commands
 	self        ident.NodeID
 	addrs       registry.Addresses
 
@@ -283,7 +285,7 @@ func (n *Node) coreConfig(pub ed25519.PublicKey, boot uint64) core.Config {
 		Store: n.store, MaxValue: int(n.cfg.MaxValue), RequestTimeout: n.cfg.RequestTimeout, Behind: n.store.Behind, MovesSoon: n.store.CheckpointSoon,
 		Growth: growth, Version: n.build.Version, OutOfMemory: n.outOfMemory.Store, AccessBytes: int(sharesOf(n.cfg.Memory).accesses),
 		PageBytes: int(sharesOf(n.cfg.Memory).pages), Withheld: n.store.Withheld, Yield: n.store.Yield,
-		Indexing: indexing.Config{Bytes: int64(n.cfg.SearchMemory), Uses: n.searchBytes.Store},
+		Indexing: indexing.Config{Bytes: int64(n.cfg.SearchMemory), Uses: n.searchBytes.Store, Commands: &n.searches},
 	}
 	if _, total, err := n.store.DiskSpace(); err != nil {
 		n.log.Warn("the room on the disk cannot be measured", "error", err)
@@ -406,7 +408,7 @@ func (n *Node) serve(ctx context.Context, l listeners) error {
 		Audit: n.audit, AuditWrites: n.cfg.AuditWrites, Saver: n.saver, MaxCopies: int64(n.cfg.Memory) / 32, AnswerConsole: n.pages.Answer,
 		MaxInput: max(int64(n.cfg.Memory)/8, 2*int64(n.cfg.MaxValue)), MaxPipelines: max(int64(n.cfg.Memory)/64, 4<<20),
 		MaxReplies: max(int64(n.cfg.Memory)/8, 2*int64(n.cfg.MaxValue)), MaxSubscribed: int64(n.cfg.Memory) / 16, MaxCached: int64(n.cfg.Memory) / 16,
-		MaxSampled: int64(n.cfg.Memory) / 8, Standalone: n.standalone.front(),
+		MaxSampled: int64(n.cfg.Memory) / 8, Standalone: n.standalone.front(), Searches: &n.searches,
 	}, &backend{node: n})
 	if err != nil {
 		return err

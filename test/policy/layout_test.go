@@ -108,7 +108,7 @@ var layout = map[string]struct {
 	"internal/redis/search/aggregate": {pure, "resp"},
 	"internal/redis/search/shard":     {pure, "geo lua/elementary search/query search/scan search/schema search/text"},
 	"internal/redis/search/document":  {pure, "collection eval geo jsondoc jsonpath jsontext record search/schema search/shard"},
-	"internal/redis/search/ft":        {pure, "codec eval jsontext record resp search/aggregate search/document search/query search/schema search/shard"},
+	"internal/redis/search/ft":        {pure, "codec eval jsontext record resp search/aggregate search/catalog search/document search/query search/schema search/shard"},
 	"internal/redis/search/exchange":  {pure, "codec resp"},
 	"internal/redis/command":          {pure, "acl codec collection eval eviction format ledger longstring lua parts quota rdb record resp script search/catalog slot types/bf types/hash types/json types/list types/set types/str types/stream types/zset watch"},
 	"internal/redis/command/memview":  {pure, "collection command eval format record script slot"},
@@ -174,7 +174,7 @@ var layout = map[string]struct {
 	"internal/serving/watching":     {pure, "command eval fanout pipeline request slot"},
 	"internal/serving/definitions":  {pure, "allkeys command eval fanout pipeline record request resp script search/catalog search/schema slot"},
 	"internal/serving/allkeys":      {pure, "command eval fanout format record request resp search/catalog slot"},
-	"internal/serving/gather":       {pure, "eval fanout pipeline request resp search/catalog search/exchange search/ft search/schema slot"},
+	"internal/serving/gather":       {pure, "eval fanout format pipeline request resp search/catalog search/exchange search/ft search/schema slot"},
 	"internal/serving/longread":     {pure, "collection eval ident kv longstring record request serving statemachine tablet"},
 	"internal/serving/quorum":       {pure, "ident longread request resp serving statemachine tablet wire"},
 
@@ -199,7 +199,7 @@ var layout = map[string]struct {
 	"internal/front/usage":     {shell, "admin command eval fanout record request resp slot"},
 	"internal/front/process":   {shell, ""},
 	"internal/front/topology":  {pure, "resp slot"},
-	"internal/front/server":    {shell, "acl admin allkeys audit auth blocking budget command cursors definitions eval eviction family fanout format gather hot indexing input ledger loop operator pipeline policy process pubsub record report request resp script search/catalog search/schema secure slot slowmotion socket topology tuning usage users watching"},
+	"internal/front/server":    {shell, "acl admin allkeys audit auth blocking budget command cursors definitions eval eviction family fanout format gather hot indexing input ledger loop operator pipeline policy process pubsub record report request resp script search/catalog search/ft search/schema secure slot slowmotion socket topology tuning usage users watching"},
 	"internal/front/sentinel":  {shell, "command eval failover ident resp secure"},
 	"internal/front/httpd":     {shell, "secure"},
 	"internal/front/web":       {shell, "admin httpd jsontext rdb report resp server slot usage"},
@@ -210,7 +210,7 @@ var layout = map[string]struct {
 	"internal/node": {
 		shell,
 		`acl admin audit authority census config core driver eval failover family format hints hot httpd ident indexing jointoken kv layouts ledger loop membership mover
-		operator peer pipeline policy pubsub recovery registry request resp ring secure sentinel server slot slowmotion statemachine store topology web
+		operator peer pipeline policy pubsub recovery registry request resp ring search/ft secure sentinel server slot slowmotion statemachine store topology web
 		wire`,
 	},
 

@@ -11,6 +11,7 @@ import (
 	"github.com/quorddb/quord/internal/front/operator"
 	"github.com/quorddb/quord/internal/front/secure"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/redis/search/ft"
 	"github.com/quorddb/quord/internal/serving/family"
 )
 
@@ -29,6 +30,8 @@ type Config struct {
 	AuditWrites []string
 	// Saver makes the backups for SAVE and BGSAVE; by default nothing is saved.
 	Saver *operator.Saver `json:"-"`
+	// Searches holds the parsed searches, which sessions share with the leaders on this node. It may be nil.
+	Searches *ft.Commands `json:"-"`
 	// Families gets the commands of clients; it may be nil.
 	Families *family.Detector `json:"-"`
 	// Loops run the sessions; nil means goroutines.

@@ -17,10 +17,15 @@ import (
 
 // search implements FT.SEARCH, FT.AGGREGATE and FT.INFO. Package gather executes them.
 func search(c *session, args [][]byte, out []byte) []byte {
+	done, err := admitSearch(c, args)
+	if err != nil {
+		return resp.AppendError(out, err.Error())
+	}
+	defer done()
 	reserved := int64(0)
 	defer func() { c.srv.replies.Give(&c.sending, reserved) }()
 	s := gather.Search{
-		Known: &c.srv.indexes, Args: ownArgs(args), Ticket: c.srv.runID + strconv.FormatInt(c.id, 10), Room: c.srv.mergeBound(),
+		Known: &c.srv.indexes, Commands: c.srv.cfg.Searches, Args: ownArgs(args), Ticket: c.srv.runID + strconv.FormatInt(c.id, 10), Room: c.srv.mergeBound(),
 		Allow: func(x *schema.Index) error { return checkPrefixes(c, args, x, acl.Read) },
 		Reserve: func(bytes int) error {
 			granted, err := reserveRows(c, int64(bytes))
@@ -39,11 +44,35 @@ func search(c *session, args [][]byte, out []byte) []byte {
 		return s.Result.Append(out, c.proto == 3)
 	}
 	owner := cursors.Owner{Name: c.rights.name(), Allowed: keepsRights(c, args[0], s.Call.Index())}
-	out, err := c.srv.cursors.Open(out, c.proto == 3, owner, s.Result, rows, idle)
+	out, err = c.srv.cursors.Open(out, c.proto == 3, owner, s.Result, rows, idle)
 	if err != nil {
 		return resp.AppendError(out, err.Error())
 	}
 	return out
+}
+
+// smallSearch is the memory up to which a search needs no admission.
+const smallSearch = 256 << 10
+
+// admitSearch reserves the memory of a large query, and may wait for it. The caller calls done at the end of the search. Queries have a
+// budget of their own, so that waiting ones hold up no replies.
+func admitSearch(c *session, args [][]byte) (done func(), err error) {
+	tablets := 1
+	if slots := c.srv.backend.Slots(); slots != nil {
+		tablets = slots.Len()
+	}
+	n, queries := int64(gather.Memory(args, tablets)), c.srv.queries
+	if n <= smallSearch {
+		return func() {}, nil
+	}
+	claim := &budget.Claim{From: c.sending.From, Gone: c.sending.Gone, Transferred: c.sending.Transferred}
+	if !queries.Take(claim, n) {
+		c.task.Leave()
+		if _, ok := queries.Wait(claim, n, budget.Wanted{}, c.srv.stopping.Done()); !ok {
+			return nil, fmt.Errorf("TRYAGAIN no memory for a query of %d bytes: others take up the %d bytes that there are for large queries", n, queries.Limit())
+		}
+	}
+	return func() { queries.Give(claim, n) }, nil
 }
 
 // ownArgs copies the arguments of a command. The node may read a failed request after the session has reused its buffer.

@@ -62,6 +62,7 @@ type Server struct {
 	errors          errorCounts
 	keys            keyCountCache
 	indexes         gather.Known
+	queries         *budget.Budget // of large searches
 	cursors         *cursors.Table
 	topologyCache   topologyCache
 	readers         readers
@@ -112,6 +113,7 @@ func New(cfg Config, backend Backend) (*Server, error) {
 	s.couriers.passed.L = &s.couriers.mu
 	s.hot = hot.New(hot.Config{MaxBytes: cfg.MaxCopies, MaxValue: cfg.MaxValue}, backend)
 	s.runID, s.cursors = newRunID(), cursors.New(int(cfg.MaxReplies))
+	s.queries = budget.New(cfg.MaxReplies / 4)
 	s.Configure(nil)
 	var err error
 	s.table, s.unknown, err = newTable()

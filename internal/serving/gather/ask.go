@@ -8,6 +8,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/search/exchange"
+	"github.com/quorddb/quord/internal/redis/search/ft"
 	"github.com/quorddb/quord/internal/serving/pipeline"
 )
 
@@ -18,25 +19,68 @@ const (
 	firstRoom, leastRoom = 4 << 20, 256 << 10
 )
 
-// asked is the state of one tablet during askAll.
+// asked is the state of one tablet during a question to all.
 type asked struct {
 	position int // among the tablets
 	room     int
+	content  ft.Window // of an exchange.Page
 	answer   exchange.Answer
 }
 
-// askAll asks all tablets until each has answered, and returns the bodies of the answers.
-func (a *attempt) askAll(q exchange.Question) (bodies [][]byte, err error) {
-	q.Catalog = a.catalog.Digest
-	if q.Args == nil {
-		q.Args = a.Args[:1]
-	}
+// allTablets returns the tablets before their first answers.
+func (a *attempt) allTablets() []*asked {
 	n := a.slots.Len()
 	all := make([]*asked, n)
 	for i := range all {
 		all[i] = &asked{position: i, room: min(max(firstRoom/n, leastRoom), a.Room/n)}
 	}
-	for open := slices.Clone(all); ; {
+	return all
+}
+
+// askAll asks all tablets until each has answered, and returns the bodies of the answers.
+func (a *attempt) askAll(q exchange.Question) (bodies [][]byte, err error) {
+	all := a.allTablets()
+	return a.askOpen(all, slices.Clone(all), q)
+}
+
+// askForPage is like askAll, but the rows outside of the result mostly come without their content. It first asks for no content, and then
+// asks the tablets again that have rows in the result. Their new answers replace the old ones whole, so a row and its content come from one
+// snapshot. Writes may have shifted the rows meanwhile, so each further question asks for more rows on both sides.
+func (a *attempt) askForPage(q exchange.Question) (bodies [][]byte, err error) {
+	q.Kind = exchange.Page
+	all := a.allTablets()
+	open, content := slices.Clone(all), make([]ft.Window, len(all))
+	for margin := 0; len(open) > 0; margin = min(4*margin+4, ft.AllRows.End) {
+		if bodies, err = a.askOpen(all, open, q); err != nil {
+			return nil, err
+		}
+		lacking, err := a.Call.Lacking(bodies, content, a.Room)
+		if err != nil {
+			return nil, err
+		}
+		open = nil
+		for i, w := range lacking {
+			if w.End > w.First {
+				content[i] = ft.Window{First: max(w.First-margin, 0), End: min(w.End+margin, ft.AllRows.End)}
+				all[i].content, open = content[i], append(open, all[i])
+			}
+		}
+		if len(open) > 0 && margin > 0 {
+			if err := a.checkTime("the rows keep changing"); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return bodies, nil
+}
+
+// askOpen asks the open tablets until each has answered, and returns the bodies of the answers of all. It overwrites open.
+func (a *attempt) askOpen(all, open []*asked, q exchange.Question) (bodies [][]byte, err error) {
+	q.Catalog = a.catalog.Digest
+	if q.Args == nil {
+		q.Args = a.Args[:1]
+	}
+	for {
 		for some := range slices.Chunk(open, inFlight) {
 			if err := a.askSome(some, q); err != nil {
 				return nil, err
@@ -65,7 +109,7 @@ func (a *attempt) askAll(q exchange.Question) (bodies [][]byte, err error) {
 func (a *attempt) askSome(tablets []*asked, q exchange.Question) error {
 	requests := make([]*request.Request, len(tablets))
 	for i, t := range tablets {
-		q.Room = t.room
+		q.Room, q.First, q.End = t.room, t.content.First, t.content.End
 		requests[i] = a.request(t.position, q.Command())
 		requests[i].Layout = a.slots.Layout().Number()
 	}

@@ -1,11 +1,12 @@
-// Package gather executes FT.SEARCH, FT.AGGREGATE and FT.INFO at the client's node: it asks the leaders of all tablets, and merges their
-// partial results (parts). A search returns a complete result or an error.
+// Package gather executes FT.SEARCH, FT.AGGREGATE, FT.INFO and FT.TAGVALS at the client's node: it asks the leaders of all tablets, and
+// merges their partial results (parts). A search returns a complete result or an error.
 //
 // # An attempt
 //
 //	hold      only during a move that may affect indexed keys: the coordinator pauses the moves
 //	counts    only for scored queries in several tablets: each leader counts the query's words, so that a split changes no score
 //	rows      each leader returns its best rows within its share of the memory; a leader that needs more is asked again
+//	content   only for many rows in several tablets: the leaders of the returned rows answer again, now with their content
 //	release   only after a hold: the coordinator confirms that no key has moved
 //
 // The answers must cover each slot once, and come from one layout and one catalog (the set of index definitions). Otherwise the search
@@ -25,6 +26,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/search/catalog"
@@ -58,6 +60,8 @@ func (k *Known) load() *catalog.Catalog {
 // Search is one command of a client.
 type Search struct {
 	Known *Known
+	// Commands is shared with the leaders on this node. It may be nil.
+	Commands *ft.Commands
 	// Args is the command. Requests may refer to it even after the search has failed.
 	Args [][]byte
 	// Ticket identifies this search in the cluster.
@@ -74,13 +78,24 @@ type Search struct {
 	Result *ft.Result
 
 	host       fanout.Host
-	size       int // of the command and the answers so far, in bytes
+	command    *ft.Command // is held so that the leaders find it
+	size       int         // of the command and the answers so far, in bytes
 	asked      bool
 	begun      time.Duration
 	progressAt time.Duration
 	timeout    time.Duration // the client's TIMEOUT, or 0
 	reserved   int
 	disputes   disputes
+}
+
+// Memory estimates the bytes that a search needs at the client's node besides the answers: its parsed command, and a question for each
+// tablet in flight. A question has the command, and the counts of its words.
+func Memory(args [][]byte, tablets int) int {
+	size := 0
+	for _, arg := range args {
+		size += len(arg)
+	}
+	return ft.CallBytes(args) + 3*size*min(tablets, inFlight)
 }
 
 // again is the error of an attempt that may be retried. Its text is the reason.
@@ -191,7 +206,8 @@ func (a *attempt) prepare() (*schema.Index, error) {
 		err = a.Allow(x)
 	}
 	if err == nil {
-		a.Call, err = ft.Parse(x, a.Args)
+		a.command = a.Commands.Get(d, a.Args)
+		a.Call, err = a.command.Parse()
 	}
 	return x, err
 }
@@ -212,6 +228,9 @@ func (a *attempt) collect(x *schema.Index) ([][]byte, error) {
 		if q.Counts, err = ft.SumCounts(parts); err != nil {
 			return nil, err
 		}
+	}
+	if a.slots.Len() > 1 && a.Call.Paged() && a.host.Format().Has(format.SearchPages) {
+		return a.askForPage(q)
 	}
 	return a.askAll(q)
 }

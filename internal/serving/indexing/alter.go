@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/quorddb/quord/internal/redis/search/catalog"
-	"github.com/quorddb/quord/internal/redis/search/ft"
 )
 
 // After FT.ALTER a replica builds a new shard. Meanwhile it keeps the former index up to date, and gives it to the searches that use none of
@@ -32,17 +31,17 @@ func (r *Replica) indexFor(q *search) *index {
 	case len(named) > 1 && q.fields > 0 && q.fields <= len(named[1].schema.Fields):
 		return named[1]
 	case len(named) > 1 && !q.examined:
-		r.examine(q, named[0])
+		r.examine(q)
 	}
 	return named[0]
 }
 
 // examine sets the fields of a search later, because parsing may take too long for the worker.
-func (r *Replica) examine(q *search, x *index) {
-	s, fields := r.service, 0
+func (r *Replica) examine(q *search) {
+	s, command, fields := r.service, r.commandOf(q), 0
 	q.examined = true
 	s.node.Background(func() {
-		if call, err := ft.Parse(x.schema, q.Args); err == nil {
+		if call, err := command.Parse(); err == nil {
 			fields = call.Fields()
 		}
 	}, func() {

@@ -10,7 +10,6 @@ import (
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/redis/search/exchange"
 	"github.com/quorddb/quord/internal/redis/search/ft"
-	"github.com/quorddb/quord/internal/redis/search/schema"
 	"github.com/quorddb/quord/internal/redis/search/shard"
 	"github.com/quorddb/quord/internal/replica/tablet"
 )
@@ -21,15 +20,15 @@ const patience = 500 * time.Millisecond
 // search is a question that waits for its index. Package longread bounds the number of such searches.
 type search struct {
 	exchange.Question
-	read  *tablet.LongRead
-	ready func()
-	since time.Duration
+	read    *tablet.LongRead
+	ready   func()
+	since   time.Duration
+	command *ft.Command // see Replica.commandOf
 	// fields is ft.Call.Fields, or 0 if that is unknown. It is needed only after FT.ALTER; see Replica.examine.
 	fields   int
 	examined bool
-	// Set by pin: the index that answers, and the definition, layout and catalog of the tablet at the pinned state.
+	// Set by pin: the index that answers, and the layout and catalog of the tablet at the pinned state.
 	index  *index
-	schema *schema.Index
 	header exchange.Answer
 }
 
@@ -92,6 +91,14 @@ func (r *Replica) serve(q *search) bool {
 	return true
 }
 
+// commandOf returns the command of a search that has the replica's catalog.
+func (r *Replica) commandOf(q *search) *ft.Command {
+	if q.command == nil {
+		q.command = r.service.cfg.Commands.Get(r.find(q.Index).definition, q.Args)
+	}
+	return q.command
+}
+
 // header returns an answer that only describes the tablet.
 func (r *Replica) header() exchange.Answer {
 	return exchange.Answer{Layout: r.layout, Version: r.catalog.Version, Catalog: r.catalog.Digest}
@@ -122,7 +129,7 @@ func (r *Replica) evaluateNow(q *search, x *index) {
 
 // pin ties a search to a snapshot. It returns false if the search has ended instead.
 func (r *Replica) pin(q *search, x *index, taken *snapshot) bool {
-	q.index, q.schema, q.header = x, r.find(q.Index).schema, r.header()
+	q.index, q.command, q.header = x, r.commandOf(q), r.header()
 	return q.read.Pin(r.service.node.Now, taken.Snapshot)
 }
 
@@ -173,7 +180,7 @@ func (q *search) evaluate(view *shard.View, taken *snapshot) {
 // answer is the evaluation of a search, on any goroutine.
 func (q *search) answer(v eval.Placed, view *shard.View) (exchange.Answer, error) {
 	a := q.header
-	call, err := ft.Parse(q.schema, q.Args)
+	call, err := q.command.Parse()
 	if err != nil {
 		return a, err
 	}
@@ -181,8 +188,11 @@ func (q *search) answer(v eval.Placed, view *shard.View) (exchange.Answer, error
 		a.Body, err = call.Counts(v, view)
 		return a, err
 	}
-	var needs int
-	if a.Body, needs, err = call.Part(v, view, q.Counts, q.Room); needs > 0 {
+	needs, content := 0, ft.AllRows
+	if q.Kind == exchange.Page {
+		content = ft.Window{First: q.First, End: q.End}
+	}
+	if a.Body, needs, err = call.Part(v, view, q.Counts, content, q.Room); needs > 0 {
 		a.Status, a.Number = exchange.NeedsRoom, uint64(needs)
 	}
 	return a, err

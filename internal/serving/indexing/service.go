@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/redis/search/catalog"
+	"github.com/quorddb/quord/internal/redis/search/ft"
 	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/serving"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -29,6 +30,8 @@ type Config struct {
 	Bytes int64
 	// Uses is called with the memory of all shards whenever that has changed by more than a MiB. It may be nil.
 	Uses func(bytes int64)
+	// Commands is shared with the sessions of the node. It may be nil.
+	Commands *ft.Commands
 	// Pending bounds the pending keys of a replica, and the documents in a step of a walk; 0 means defaultPending. Tests lower it.
 	Pending int
 }

@@ -89,6 +89,8 @@ func (p *Plan) Grouped() bool { return p.grouped }
 type Head struct {
 	// Rows is the number of rows, including the rows that LIMIT skips. It may be 0, or far more than there are.
 	Rows int
+	// Offset is the number of the rows that LIMIT skips. No other step sees them.
+	Offset int
 	// SortBy selects them: they are the first by these keys and Compare. Without keys, and among equal rows, the earlier row is first.
 	SortBy []SortKey
 }
@@ -104,5 +106,5 @@ func (p *Plan) Head() (Head, bool) {
 	if !ok {
 		return Head{}, false
 	}
-	return Head{Rows: first.offset + first.count, SortBy: slices.Clone(first.keys)}, true
+	return Head{Rows: first.offset + first.count, Offset: first.offset, SortBy: slices.Clone(first.keys)}, true
 }

@@ -161,10 +161,10 @@ func TestWhatAPlanNeeds(t *testing.T) {
 		{"", "", nil},
 		{"APPLY @a+@b AS a APPLY @a AS c FILTER @c>@d SORTBY 2 @e @b", "a b d e", nil},
 		{"APPLY 1 AS a GROUPBY 2 @a @b REDUCE COUNT 0 AS n REDUCE SUM 1 c AS s SORTBY 2 @n @s", "b c", nil},
-		{"LIMIT 5 20 GROUPBY 1 @a LIMIT 0 1", "a", &Head{Rows: 25}},
+		{"LIMIT 5 20 GROUPBY 1 @a LIMIT 0 1", "a", &Head{Rows: 25, Offset: 5}},
 		{"LIMIT 0 0", "", &Head{}},
 		{"SORTBY 3 @a DESC @b", "a b", &Head{Rows: 10, SortBy: []SortKey{{"a", true}, {"b", false}}}},
-		{"SORTBY 1 @a APPLY @b LIMIT 1 2", "a b", &Head{Rows: 3, SortBy: []SortKey{{"a", false}}}},
+		{"SORTBY 1 @a APPLY @b LIMIT 1 2", "a b", &Head{Rows: 3, Offset: 1, SortBy: []SortKey{{"a", false}}}},
 	} {
 		p := mustParse(t, c.steps)
 		if got := strings.Join(p.Inputs(), " "); got != c.inputs {

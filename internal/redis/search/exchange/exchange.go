@@ -6,7 +6,7 @@
 // A question is the command _search with the name of the index, a header, and the client's command. The command travels unparsed, because
 // nodes of different versions may stem a word differently. The header, with numbers as uvarints:
 //
-//	kind (1 byte)  digest of the catalog (8 bytes)  room  counts (the rest)
+//	kind (1 byte)  digest of the catalog (8 bytes)  room  for a Page: first, end  counts (the rest)
 //
 // An answer is an error reply, or a bulk string:
 //
@@ -37,6 +37,8 @@ const (
 	Rows
 	// Info is like Rows for FT.INFO, which is answered also if the index does not fit into memory.
 	Info
+	// Page is like Rows, but only some rows need their content. It is sent from format 5 on.
+	Page
 )
 
 // Question is a question to one tablet.
@@ -48,6 +50,8 @@ type Question struct {
 	Catalog uint64
 	// Room bounds the body of the answer, in bytes.
 	Room int
+	// First and End are those of the ft.Window of a Page.
+	First, End int
 	// Counts holds the word statistics of all tablets. If it is empty, the tablet uses its own.
 	Counts []byte
 	// Args are the client's command.
@@ -57,7 +61,11 @@ type Question struct {
 // Command returns the arguments of the question's command.
 func (q *Question) Command() [][]byte {
 	header := binary.BigEndian.AppendUint64([]byte{byte(q.Kind)}, q.Catalog)
-	header = append(binary.AppendUvarint(header, uint64(q.Room)), q.Counts...)
+	header = binary.AppendUvarint(header, uint64(q.Room))
+	if q.Kind == Page {
+		header = binary.AppendUvarint(binary.AppendUvarint(header, uint64(q.First)), uint64(q.End))
+	}
+	header = append(header, q.Counts...)
 	return append([][]byte{[]byte("_search"), []byte(q.Index), header}, q.Args...)
 }
 
@@ -71,10 +79,14 @@ func ParseQuestion(args [][]byte) (Question, error) {
 	}
 	r := codec.NewReader(args[2])
 	kind, digest, room := Kind(r.Byte()), r.Uint64(), r.Uvarint()
-	if r.Failed() || kind > Info || room > math.MaxInt32 {
+	var first, end uint64
+	if kind == Page {
+		first, end = r.Uvarint(), r.Uvarint()
+	}
+	if r.Failed() || kind > Page || max(room, first, end) > math.MaxInt32 {
 		return Question{}, ErrDamaged
 	}
-	return Question{Kind: kind, Index: string(args[1]), Catalog: digest, Room: int(room), Counts: r.Rest(), Args: args[3:]}, nil
+	return Question{Kind: kind, Index: string(args[1]), Catalog: digest, Room: int(room), First: int(first), End: int(end), Counts: r.Rest(), Args: args[3:]}, nil
 }
 
 // Status is the type of an answer. The numbers are on the wire.

@@ -52,15 +52,14 @@ type Call struct {
 	// columns lists the values that a leader sends for each row. With allFields, the other fields of a hash follow them.
 	columns   []column
 	allFields bool
-	// The command needs only this many rows, the first in its order. Keys break ties.
-	rows        int
-	order       []sortColumn
-	keysDescend bool
-	scored      bool // the result depends on scores that are not all 0
-	scorer      shard.Scorer
+	// The command needs only this many rows, the first in its order. Keys break ties. It skips the first offset of them.
+	rows, offset int
+	order        []sortColumn
+	keysDescend  bool
+	scored       bool // the result depends on scores that are not all 0
+	scorer       shard.Scorer
 
 	// Only FT.SEARCH has these.
-	offset                              int
 	noContent, withScores, withSortKeys bool
 
 	// Only FT.AGGREGATE has these. cursorRows is 0 without WITHCURSOR.

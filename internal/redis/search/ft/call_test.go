@@ -1,9 +1,13 @@
 package ft
 
 import (
+	"fmt"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/quorddb/quord/internal/redis/search/catalog"
 )
 
 // A user would not learn what is wrong with a command, or an option would be ignored silently.
@@ -96,4 +100,52 @@ func TestTimeout(t *testing.T) {
 			t.Errorf("%q: want %v, got another time or %v", option, want, err)
 		}
 	}
+}
+
+// A node would parse a long query once for each of its tablets, or take the query of another index or client for it.
+func TestEqualCommandsAreParsedOnce(t *testing.T) {
+	define := func(words string) *catalog.Definition {
+		c, err := catalog.Empty.Change("ft.create", strings.Fields(words))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return c.Indexes[0]
+	}
+	var all Commands
+	const definition, command = "idx SCHEMA kind TAG", "FT.SEARCH idx @kind:{a|b}"
+	held := all.Get(define(definition), split(command))
+	first, _ := held.Parse()
+	for i := range 5000 {
+		if all.Get(held.definition, split(fmt.Sprint(command, i))); i%1000 == 0 {
+			runtime.GC()
+		}
+	}
+	if again, err := all.Get(define(definition), split(command)).Parse(); again != first || err != nil {
+		t.Errorf("the command was parsed again: %v", err)
+	}
+	if all.Get(define(definition+" n NUMERIC"), split(command)) == held || len(all.byHash) > 4000 {
+		t.Errorf("another definition has the same command, or the %d commands that nobody holds stay", len(all.byHash))
+	}
+}
+
+// Clients with thousands of tags would take more memory than their admission has counted.
+func TestCallBytesCoverAQueryOfManyTags(t *testing.T) {
+	tags := make([]string, 10_000)
+	for i := range tags {
+		tags[i] = fmt.Sprint("user", i)
+	}
+	c, args := newCluster(t, 1, vectorsDefinition), split("FT.SEARCH idx @kind:{"+strings.Join(tags, "|")+"}")
+	heap := func() int {
+		var m runtime.MemStats
+		runtime.GC()
+		runtime.GC() // the first one leaves the content of pools
+		runtime.ReadMemStats(&m)
+		return int(m.HeapAlloc)
+	}
+	before := heap()
+	call, err := Parse(c.index, args)
+	if used, counted := heap()-before, CallBytes(args); err != nil || used > counted || counted > 2*used {
+		t.Errorf("the call takes %d bytes, and %d are counted: %v", used, counted, err)
+	}
+	runtime.KeepAlive(call)
 }

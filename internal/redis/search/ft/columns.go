@@ -41,6 +41,8 @@ type column struct {
 	stored   document.Field
 	position int
 	distance string
+	// sorts is set if the first step of FT.AGGREGATE sorts by the column.
+	sorts bool
 }
 
 type sortColumn struct {
@@ -159,8 +161,9 @@ func (p *parser) takeHead() {
 	if p.rows = allRows; !ok || p.query.Nearest != nil {
 		return
 	}
-	p.rows = head.Rows
+	p.rows, p.offset = head.Rows, head.Offset
 	for _, key := range head.SortBy {
+		p.columns[p.positions[key.Property]].sorts = true
 		p.order = append(p.order, sortColumn{p.columns[p.positions[key.Property]], key.Descending})
 	}
 }

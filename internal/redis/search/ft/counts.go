@@ -13,7 +13,7 @@ import (
 func SumCounts(parts [][]byte) ([]byte, error) {
 	var sum shard.Counts
 	for _, part := range parts {
-		counts, err := decodeCounts(part)
+		counts, err := decodeCounts(part, func([]byte) bool { return true })
 		if err != nil {
 			return nil, err
 		}
@@ -37,12 +37,14 @@ func appendNumbers[T int | int64 | uint64](dst []byte, numbers ...T) []byte {
 	return dst
 }
 
-func decodeCounts(part []byte) (shard.Counts, error) {
+// decodeCounts decodes counts, with the terms that the caller wants.
+func decodeCounts(part []byte, wants func(name []byte) bool) (shard.Counts, error) {
 	r := openPart(part)
 	c := shard.Counts{Documents: r.Uvarint(), Length: r.Uvarint(), Terms: map[string]uint64{}}
 	for range r.Count(2) {
-		name := string(r.Blob())
-		c.Terms[name] = r.Uvarint()
+		if name, n := r.Blob(), r.Uvarint(); wants(name) {
+			c.Terms[string(name)] = n
+		}
 	}
 	if !r.Done() {
 		return shard.Counts{}, errDamaged

@@ -4,6 +4,7 @@
 //	client's node                      each leader
 //	Parse                              Parse
 //	SumCounts, if Call.NeedsCounts  <- Call.Counts
+//	Call.Lacking, if Call.Paged     <- Call.Part, with the content of few rows
 //	Call.Merge                      <- Call.Part
 //	Result.Append or AppendNext
 //
@@ -28,9 +29,11 @@
 //
 //	row     key (blob), the length of the rest (4 bytes, big endian), distance of KNN (value), sort value (value), score (value),
 //	        a value for each column; then up to the end further fields of a hash: name (blob), content (blob)
+//	        outside of the Window, only the columns of a SORTBY of FT.AGGREGATE have a value, and no field follows
 //	value   shard.Kind (1 byte); then for a number its IEEE 754 bits (8 bytes, big endian), and for a text a blob
 //
 // # Concurrency
 //
-// A Call never changes after Parse, so goroutines may share it. A Result belongs to one goroutine at a time. The package is pure.
+// A Call never changes after Parse, so goroutines may share it, and they find it in Commands. A Result belongs to one goroutine at a time.
+// The package is pure.
 package ft

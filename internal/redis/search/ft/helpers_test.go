@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"testing"
 
@@ -161,20 +162,38 @@ func (c *cluster) parts(args [][]byte) (call *Call, parts [][]byte, err error) {
 			return nil, nil, err
 		}
 	}
-	parts = nil
-	for _, v := range c.tablets {
-		part, needs, err := call.Part(v, c.view(v), counts, 1000)
+	parts, windows := make([][]byte, len(c.tablets)), slices.Repeat([]Window{AllRows}, len(c.tablets))
+	ask := func(i int) error {
+		v := c.tablets[i]
+		part, needs, err := call.Part(v, c.view(v), counts, windows[i], 1000)
 		if needs > 0 {
-			if part, _, err = call.Part(v, c.view(v), counts, needs); len(part) != needs {
+			if part, _, err = call.Part(v, c.view(v), counts, windows[i], needs); len(part) != needs {
 				c.t.Fatalf("%q: a part of %d bytes has needed %d: %v", args, len(part), needs, err)
 			}
 		}
-		if err != nil {
+		parts[i] = part
+		return err
+	}
+	paged := len(c.tablets) > 1 && call.Paged()
+	if paged {
+		clear(windows)
+	}
+	for i := range c.tablets {
+		if err := ask(i); err != nil {
 			return nil, nil, err
 		}
-		parts = append(parts, part)
 	}
-	return call, parts, nil
+	if !paged {
+		return call, parts, nil
+	}
+	lacking, err := call.Lacking(parts, windows, testRoom)
+	for i, w := range lacking {
+		if w != (Window{}) && err == nil {
+			windows[i] = w
+			err = ask(i)
+		}
+	}
+	return call, parts, err
 }
 
 func (c *cluster) result(line string, room int) (*Result, error) {

@@ -25,10 +25,10 @@ func (c *Call) Counts(v eval.Placed, s *shard.View) (counts []byte, err error) {
 }
 
 // Part returns one tablet's part of the result. v must show the state of s. counts is a result of SumCounts, or empty if this is the only
-// tablet. s may be nil for FT.INFO, which then reads all documents.
+// tablet. s may be nil for FT.INFO, which then reads all documents. content tells which rows need their content.
 //
 // If the rows need more than room bytes, Part returns only that size. Otherwise needs is 0.
-func (c *Call) Part(v eval.Placed, s *shard.View, counts []byte, room int) (part []byte, needs int, err error) {
+func (c *Call) Part(v eval.Placed, s *shard.View, counts []byte, content Window, room int) (part []byte, needs int, err error) {
 	err = c.evaluate(v, func(e *evaluation) {
 		switch c.command {
 		case infoCommand:
@@ -36,7 +36,7 @@ func (c *Call) Part(v eval.Placed, s *shard.View, counts []byte, room int) (part
 		case tagsCommand:
 			part, needs = e.tags(e.searches(s), room)
 		default:
-			part, needs = e.rows(e.searches(s), counts, room)
+			part, needs = e.rows(e.searches(s), counts, content, room)
 		}
 	})
 	return part, needs, err

@@ -92,7 +92,7 @@ func TestMemoryIsBounded(t *testing.T) {
 	c.tablets[0].Limit = 50_000
 	call, _ := Parse(c.index, split("FT.SEARCH idx * LIMIT 0 100"))
 	const want = "ERR the rows of one tablet would take more than 50000 bytes: ask for fewer rows or fields (CONFIG SET command-memory-limit)"
-	if part, needs, err := call.Part(c.tablets[0], c.view(c.tablets[0]), nil, 1000); part != nil || needs != 0 || err == nil || err.Error() != want {
+	if part, needs, err := call.Part(c.tablets[0], c.view(c.tablets[0]), nil, AllRows, 1000); part != nil || needs != 0 || err == nil || err.Error() != want {
 		t.Errorf("got %d bytes, the need of %d, and %v", len(part), needs, err)
 	}
 

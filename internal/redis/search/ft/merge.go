@@ -25,10 +25,19 @@ func (c *Call) Merge(parts [][]byte, room int) (*Result, error) {
 	case tagsCommand:
 		return c.mergeTags(parts, room)
 	}
-	rows, total, err := c.collect(parts, room)
-	if err != nil {
+	rows, total, err := c.candidates(parts, room)
+	switch {
+	case err != nil:
 		return nil, err
+	case c.command == searchCommand:
+		return c.page(rows, total, room)
 	}
+	return c.runSteps(rows, total, room)
+}
+
+// candidates is like collect. For KNN it returns only the nearest rows, in the order of their distances.
+func (c *Call) candidates(parts [][]byte, room int) (rows []row, total int, err error) {
+	rows, total, err = c.collect(parts, room)
 	if nearest := c.query.Nearest; nearest != nil {
 		slices.SortFunc(rows, func(a, b row) int {
 			x, _ := a.head()
@@ -37,10 +46,7 @@ func (c *Call) Merge(parts [][]byte, room int) (*Result, error) {
 		})
 		rows, total = rows[:min(len(rows), nearest.K)], min(total, nearest.K)
 	}
-	if c.command == searchCommand {
-		return c.page(rows, total, room)
-	}
-	return c.runSteps(rows, total, room)
+	return rows, total, err
 }
 
 func noRoom(room int) error {
@@ -61,8 +67,11 @@ func (c *Call) collect(parts [][]byte, room int) (rows []row, total int, err err
 		return nil, 0, noRoom(room)
 	}
 	rows = make([]row, 0, n)
-	for _, part := range parts {
-		_, _ = readRows(part, c.columns, func(r row) { rows = append(rows, r) }) // the first pass has checked it
+	for i, part := range parts {
+		_, _ = readRows(part, c.columns, func(r row) { // the first pass has checked it
+			r.part = int32(i)
+			rows = append(rows, r)
+		})
 	}
 	slices.SortFunc(rows, func(a, b row) int {
 		if order := bytes.Compare(a.key, b.key); order != 0 {
@@ -76,15 +85,9 @@ func (c *Call) collect(parts [][]byte, room int) (rows []row, total int, err err
 
 // page sorts the rows of FT.SEARCH, and keeps those of its LIMIT.
 func (c *Call) page(rows []row, total, room int) (*Result, error) {
-	if len(c.order) > 0 {
-		slices.SortFunc(rows, func(a, b row) int {
-			x, _ := a.head()
-			y, _ := b.head()
-			if c.keysDescend {
-				a, b = b, a
-			}
-			return cmp.Or(shard.Compare(&x.sortValue, &y.sortValue, c.order[0].descending), bytes.Compare(a.key, b.key))
-		})
+	rows, err := c.sorted(rows, room)
+	if err != nil {
+		return nil, err
 	}
 	hits := &hits{Call: c, total: total, page: rows[min(c.offset, len(rows)):min(c.rows, len(rows))], taken: c.takenNames()}
 	size := replyBytes

@@ -20,8 +20,8 @@ func oneOf(choices ...string) string { return choices[seed.Rand.IntN(len(choices
 func drawWrites() (writes []string) {
 	digit := func() string { return oneOf("0", "1", "2", "3") }
 	word := func() string { return oneOf("run", "runs", "Boat", "red", "x") }
-	for range 120 {
-		key, fields := fmt.Sprint("k", seed.Rand.IntN(50)), ""
+	for range 200 {
+		key, fields := fmt.Sprint("k", seed.Rand.IntN(90)), ""
 		vector, text := "<"+digit()+","+digit()+">", "'"+word()+" "+word()+"'"
 		for _, field := range []string{"kind " + word(), "n " + digit(), "v " + vector, "text " + text} {
 			fields += oneOf("", " "+field, " "+field)
@@ -39,7 +39,7 @@ func drawQuery() (query, sortable string) {
 	filter := oneOf("*", "run", "run | boat", "@kind:{red|x} ~runs", "@n:[1 2]", "-red", "ru*")
 	switch seed.Rand.IntN(3) {
 	case 0:
-		return fmt.Sprintf("'(%s)=>[KNN %d @v $v AS d]'", filter, seed.Rand.IntN(20)), "d"
+		return fmt.Sprintf("'(%s)=>[KNN %d @v $v AS d]'", filter, seed.Rand.IntN(50)), "d"
 	case 1:
 		return "'(" + filter + ")" + oneOf(" ", "|") + "@v:[VECTOR_RANGE 5 $v]=>{$YIELD_DISTANCE_AS:d}'", "d"
 	}
@@ -50,7 +50,7 @@ func drawQuery() (query, sortable string) {
 func TestRepliesDependNeitherOnTabletsNorOnPages(t *testing.T) {
 	for range short.Choose(10, 3) {
 		writes := drawWrites()
-		clusters := []*cluster{newCluster(t, 1, modelDefinition, writes...), newCluster(t, 2+seed.Rand.IntN(6), modelDefinition, writes...)}
+		clusters := []*cluster{newCluster(t, 1, modelDefinition, writes...), newCluster(t, 2+seed.Rand.IntN(1+seed.Rand.IntN(6)), modelDefinition, writes...)}
 		for round := range 200 {
 			query, sortable := drawQuery()
 			by, direction := oneOf(sortable, sortable, "kind", "text"), oneOf("ASC", "DESC")
@@ -59,10 +59,10 @@ func TestRepliesDependNeitherOnTabletsNorOnPages(t *testing.T) {
 			unlimited := command
 			if round%2 == 0 {
 				steps := oneOf("", "SORTBY 3 @"+by+" "+direction+" @n", "ADDSCORES SORTBY 2 @__score DESC", "GROUPBY 1 @kind REDUCE TOLIST 1 @__key")
-				command = "FT.AGGREGATE idx " + query + oneOf(" ", " LOAD 2 __key text ")
+				command = "FT.AGGREGATE idx " + query + oneOf(" ", " LOAD 2 __key text ", " LOAD * ")
 				command, unlimited = command+steps, command+"FILTER 1 "+steps // with FILTER first, the leaders send all rows
 			}
-			offset, count := seed.Rand.IntN(8), 1+seed.Rand.IntN(8)
+			offset, count := seed.Rand.IntN(1+seed.Rand.IntN(50)), 1+seed.Rand.IntN(8)
 			for _, c := range clusters {
 				c.setTime(int64(round / 100))
 			}
@@ -128,7 +128,7 @@ func FuzzMerge(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, part []byte) {
 		if counts, err := SumCounts([][]byte{part, part}); err == nil {
-			rows, _, err := calls[0].Part(c.tablets[0], c.view(c.tablets[0]), counts, testRoom)
+			rows, _, err := calls[0].Part(c.tablets[0], c.view(c.tablets[0]), counts, AllRows, testRoom)
 			if _, mergeErr := calls[0].Merge([][]byte{rows}, testRoom); err != nil || mergeErr != nil {
 				t.Fatalf("with the counts %q: %v, %v", counts, err, mergeErr)
 			}

@@ -134,7 +134,11 @@ func (w *partWriter) end() (part []byte, needs int) {
 }
 
 // row is a row within its part. body is all that follows its length.
-type row struct{ key, body []byte }
+type row struct {
+	key, body []byte
+	// part is the number of that part in a merge, and position that of the row in the part.
+	part, position int32
+}
 
 // rowHead holds the values with which every row begins. Each is missing unless the command needs it.
 type rowHead struct{ distance, sortValue, score shard.Value }
@@ -159,7 +163,7 @@ func readRows(part []byte, columns []column, fn func(row)) (total int, err error
 		if r.Failed() || rows == total {
 			return 0, errDamaged
 		}
-		fn(row{key, body})
+		fn(row{key: key, body: body, position: int32(rows)})
 	}
 	if r.Failed() {
 		return 0, errDamaged

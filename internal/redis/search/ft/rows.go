@@ -15,8 +15,7 @@ type selection struct {
 	// total counts the matches, but no more than the k of KNN.
 	total     int
 	documents iter.Seq[uint32]
-	// skipped is the number of the first documents that LIMIT is sure to skip. They need no content.
-	skipped int
+	rows      int // the number of these
 
 	// place is that of the document placed, if it has a key. It saves a copy of the key for each column.
 	place  shard.Place
@@ -24,45 +23,70 @@ type selection struct {
 }
 
 // rows returns the part of FT.SEARCH or FT.AGGREGATE, or the size that it needs.
-func (e *evaluation) rows(searches []*shard.Search, encodedCounts []byte, room int) (part []byte, needs int) {
-	counts := e.countsFor(searches, encodedCounts)
-	selections, total := make([]*selection, len(searches)), 0
-	for i, s := range searches {
-		selections[i] = e.choose(s, counts, len(searches) == 1 && e.HoldsAll())
-		total += selections[i].total
+func (e *evaluation) rows(searches []*shard.Search, encodedCounts []byte, content Window, room int) (part []byte, needs int) {
+	if content == AllRows && len(searches) == 1 && e.HoldsAll() && e.call.query.Nearest == nil { // no other rows will be merged with these
+		content.First = e.call.offset
+	}
+	var own *shard.Counts
+	if e.call.scored && len(encodedCounts) == 0 && len(searches) > 1 {
+		own = new(e.count(searches))
+	}
+	selections, total, rows := make([]*selection, len(searches)), 0, 0
+	for i, search := range searches {
+		s := e.choose(search)
+		s.score(encodedCounts, own)
+		s.keepBest(content != AllRows)
+		selections[i], total, rows = s, total+s.total, rows+s.rows
 	}
 	w := newPartWriter(e, room)
 	w.header(total, e.call.columns)
 	e.loader.Close()
 	e.SetTouching(!e.call.plan.Grouped())
+	if !e.HoldsAll() {
+		content = content.in(rows)
+	}
+	position := 0
 	for _, s := range selections {
 		for document := range s.documents {
-			s.write(w, document)
+			s.write(w, document, content.has(position))
+			position++
 		}
 	}
 	return w.end()
 }
 
-// countsFor returns the counts from which the scores follow, or nil if the only search can use its own.
-func (e *evaluation) countsFor(searches []*shard.Search, encoded []byte) *shard.Counts {
+// score scores the matches if the call needs that. It uses the encoded counts of all tablets, or else own, or else those of its search.
+func (s *selection) score(encoded []byte, own *shard.Counts) {
 	switch {
-	case e.call.scored && len(encoded) > 0:
-		counts, err := decodeCounts(encoded)
+	case !s.call.scored:
+	case len(encoded) > 0:
+		terms := s.matches.Terms()
+		counts, err := decodeCounts(encoded, func(name []byte) bool { return terms[string(name)] })
 		must(err)
-		return &counts
-	case e.call.scored && len(searches) > 1:
-		return new(e.count(searches))
+		s.matches.Score(s.call.scorer, &counts)
+	default:
+		s.matches.Score(s.call.scorer, own)
 	}
-	return nil
 }
 
-// choose evaluates the query, and selects the rows that the result can have. alone is set if no other rows will be merged with them.
-func (e *evaluation) choose(search *shard.Search, counts *shard.Counts, alone bool) *selection {
+// keepBest selects the rows that the result can have. They are in the order of the call if ordered is set.
+func (s *selection) keepBest(ordered bool) {
+	m := s.matches
+	if s.rows, s.documents = m.Len(), m.All; s.call.query.Nearest == nil {
+		s.rows = min(s.rows, s.call.rows)
+	}
+	if ordered || s.rows < m.Len() {
+		s.documents = slices.Values(m.Best(s.rows, s.order()))
+	}
+}
+
+// choose evaluates the query.
+func (e *evaluation) choose(search *shard.Search) *selection {
 	c, m := e.call, search.Match(e.call.query)
 	if c.keys != nil {
 		m.KeepKeys(c.keys)
 	}
-	s := &selection{evaluation: e, search: search, matches: m, total: m.Len(), documents: m.All}
+	s := &selection{evaluation: e, search: search, matches: m, total: m.Len()}
 	nearest := c.query.Nearest
 	switch by, ok := c.nearestFirst(); {
 	case nearest != nil && c.rows < nearest.K && (c.rows == 0 || ok && by == nearest.Distance):
@@ -73,15 +97,6 @@ func (e *evaluation) choose(search *shard.Search, counts *shard.Counts, alone bo
 		s.total = m.Len()
 	case ok:
 		m.DropDistant(by, c.rows)
-	}
-	if c.scored {
-		m.Score(c.scorer, counts)
-	}
-	if alone && nearest == nil {
-		s.skipped = c.offset
-	}
-	if nearest == nil && (m.Len() > c.rows || s.skipped > 0) {
-		s.documents = slices.Values(m.Best(c.rows, s.order()))
 	}
 	return s
 }
@@ -138,7 +153,7 @@ func (s *selection) placeOf(document uint32) shard.Place {
 }
 
 // write writes the row of a document.
-func (s *selection) write(w *partWriter, document uint32) {
+func (s *selection) write(w *partWriter, document uint32, hasContent bool) {
 	c := s.call
 	var h rowHead
 	if nearest := c.query.Nearest; nearest != nil {
@@ -151,11 +166,9 @@ func (s *selection) write(w *partWriter, document uint32) {
 		h.score = shard.NumberValue(s.matches.ScoreOf(document))
 	}
 	w.beginRow(s.search.Key(document), &h)
-	hasContent := s.skipped == 0
-	s.skipped = max(s.skipped-1, 0)
 	for i := range c.columns {
 		var v shard.Value
-		if hasContent {
+		if hasContent || c.columns[i].sorts {
 			v = s.value(&c.columns[i], document)
 		}
 		w.value(v)

@@ -9,8 +9,8 @@ import (
 type Counts struct {
 	// Documents is their number, and Length the sum of their lengths.
 	Documents, Length uint64
-	// Terms holds the number of the documents with each term of the query. A name is made of the term's text, not of its place in the
-	// query, since two versions may parse that differently.
+	// Terms holds the number of the documents with each term of the query, or may lack it for 0. A name is made of the term's text, not of
+	// its place in the query, since two versions may parse that differently.
 	Terms map[string]uint64
 }
 

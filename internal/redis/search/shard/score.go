@@ -80,6 +80,15 @@ func (m *Matches) Score(kind Scorer, counts *Counts) {
 	m.scores = &scores{c.set, c.before, c.values}
 }
 
+// Terms returns the names of the terms whose counts Score needs.
+func (m *Matches) Terms() map[string]bool {
+	names := map[string]bool{}
+	if m.count > 0 {
+		m.search.eachTerm(m.root, func(t *term) { names[t.name] = true })
+	}
+	return names
+}
+
 // ScoreOf returns the score of one of the documents. It is 0 before Score.
 func (m *Matches) ScoreOf(document uint32) float64 {
 	if m.scores == nil {

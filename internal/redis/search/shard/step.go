@@ -6,6 +6,7 @@ import (
 	"unsafe"
 
 	"github.com/quorddb/quord/internal/redis/search/query"
+	"github.com/quorddb/quord/internal/redis/search/schema"
 )
 
 // step is a node of a query in one search.
@@ -38,7 +39,11 @@ func (s *Search) plan(n *query.Node) *step {
 	s.spend(stepTime)
 	s.hold(int(unsafe.Sizeof(step{})))
 	st := &step{Node: n, size: 1, cost: costs[n.Kind], scores: n.Kind == query.All || hasTerms(n)}
-	for _, node := range n.Children {
+	for i, node := range n.Children {
+		if i > 0 && n.Kind == query.Or && s.lacksTag(node) { // the order of the other steps must not depend on the shard
+			st.size, st.cost, st.scores = st.size+1, max(st.cost, costs[query.Word]+1), true
+			continue
+		}
 		child := s.plan(node)
 		st.children = append(st.children, child)
 		st.size, st.cost = st.size+child.size, max(st.cost, child.cost+1)
@@ -53,6 +58,15 @@ func (s *Search) plan(n *query.Node) *step {
 	st.order = slices.Clone(st.children)
 	slices.SortStableFunc(st.order, func(a, b *step) int { return cmp.Compare(rank(a), rank(b)) })
 	return st
+}
+
+// lacksTag reports whether a node is a tag that the shard lacks. Of thousands of tags in a query, each tablet has few, and plans only these.
+func (s *Search) lacksTag(n *query.Node) bool {
+	if n.Kind != query.Word || s.view.index.Fields[n.Fields[0]].Type != schema.Tag {
+		return false
+	}
+	s.spend(stepTime + len(n.Text))
+	return s.view.fields[n.Fields[0]].tags.find(n.Text) == nil
 }
 
 // hasTerms reports whether a node looks for words or tags.

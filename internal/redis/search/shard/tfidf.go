@@ -56,7 +56,7 @@ func (c *scorer) divide(root *step) {
 		if child.Kind == query.Optional {
 			child = child.children[0]
 		}
-		if len(root.children) > 1 && c.hasOnlyWords(child) {
+		if len(root.Children) > 1 && c.hasOnlyWords(child) {
 			words = appendHeld(c.Search, words, c.newLocator(child))
 		}
 	}
