@@ -27,17 +27,19 @@ type worldSummary struct {
 // worldVerb is the state of `quordsim world`.
 type worldVerb struct {
 	*app
-	opts    sim.Options
-	seeds   int
-	minutes float64
-	faults  string
-	asJSON  bool
-	verbose bool
-	shrink  bool
-	first   bool
-	only    string        // selected faults of the seed's plan
-	until   time.Duration // end of the plan
-	replay  string        // the flags besides the seed that are needed to repeat the run
+	opts      sim.Options
+	seeds     int
+	minutes   float64
+	faults    string
+	asJSON    bool
+	verbose   bool
+	shrink    bool
+	first     bool
+	only      string        // selected faults of the seed's plan
+	until     time.Duration // end of the plan
+	roundTrip time.Duration
+	regions   bool
+	replay    string // the flags besides the seed that are needed to repeat the run
 }
 
 // world runs the verb with its flags.
@@ -76,6 +78,8 @@ func (a *app) world(ctx context.Context, args []string) error {
 	f.IntVar(&v.opts.Fill, "fill", 0, "bytes that are stored before the faults, and stay: more than 256 KiB in a tablet, and its snapshots travel in several chunks")
 	f.IntVar(&v.opts.Fleeting, "fleeting", 0, "short records that are stored before the faults, and expire while they happen")
 	f.Int64Var(&v.opts.Bandwidth, "bandwidth", 0, "bytes a second that each way between two machines carries, 0 for any number")
+	f.DurationVar(&v.roundTrip, "round-trip", 0, "the round trip between any two machines; beyond 250ms, requests get 20 times as long")
+	f.BoolVar(&v.regions, "regions", false, "the machines are in three regions, and only the slow links to the third one have the whole --round-trip")
 	f.StringVar(&v.only, "only", "", "only these faults of the seed's plan, the first being 0, with commas between them; or none")
 	f.DurationVar(&v.until, "until", 0, "end the plan that --minutes draws after so long")
 	f.BoolVar(&v.first, "stop-at-first", false, "stop at the first seed that fails")
@@ -91,6 +95,7 @@ func (a *app) world(ctx context.Context, args []string) error {
 		return usagef("%q is not a flag", f.Arg(0))
 	}
 	v.replay = given(f)
+	v.opts.Config = v.opts.Config.Apart(v.roundTrip, v.regions)
 	return v.run(ctx)
 }
 
@@ -106,7 +111,7 @@ fewest faults that still lead to it, and the exit code is 1.
 // given returns the given flags that affect a run, besides the seed.
 func given(flags *pflag.FlagSet) string {
 	var b strings.Builder
-	for _, name := range []string{"nodes", "together", "minutes", "faults", "replicas", "tablets", "unequal", "split-at", "zones", "replace-after", "clients", "think", "batch", "collections", "copies", "pipelines", "transactions", "carts", "searchers", "scanners", "upgrade", "attackers", "subscribers", "value-bytes", "fill", "fleeting", "bandwidth"} {
+	for _, name := range []string{"nodes", "together", "minutes", "faults", "replicas", "tablets", "unequal", "split-at", "zones", "replace-after", "clients", "think", "batch", "collections", "copies", "pipelines", "transactions", "carts", "searchers", "scanners", "upgrade", "attackers", "subscribers", "value-bytes", "fill", "fleeting", "bandwidth", "round-trip", "regions"} {
 		if f := flags.Lookup(name); f.Changed && f.Value.Type() == "bool" {
 			fmt.Fprintf(&b, " --%s=%s", name, f.Value)
 		} else if f.Changed {
@@ -165,6 +170,7 @@ func (v *worldVerb) check() (err error) {
 		{"fill", v.opts.Fill < 0 || v.opts.Fill > 1<<30, "0 to 1073741824"},
 		{"fleeting", v.opts.Fleeting < 0 || v.opts.Fleeting > 1_000_000, "0 to 1000000"},
 		{"bandwidth", v.opts.Bandwidth < 0 || v.opts.Bandwidth > 0 && v.opts.Bandwidth < 1<<20, "0, or 1048576 at least"},
+		{"round-trip", v.roundTrip < 0 || v.roundTrip > time.Second || v.regions && v.roundTrip == 0, "0 to 1s, and more than 0 with --regions"},
 		{"think", v.opts.Think < time.Millisecond, "at least 1ms"},
 	} {
 		if c.bad {

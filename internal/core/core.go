@@ -222,6 +222,7 @@ func New(cfg Config, now Now) (*Core, error) {
 		turnBytes: maxTurnBytes,
 	}
 	c.groups.Out, c.groups.Lanes, c.syncs.core = c.out, cfg.Lanes, c
+	c.out.IsAppend = tablet.IsAppend
 	c.notices.Origin = c.rand.Uint64()
 	c.local.Store, c.local.MaxValue, c.local.Long = cfg.Store, cfg.MaxValue, &c.heavy.Long
 	c.local.Accesses, c.limit.accesses.Bytes = &c.limit.accesses, cfg.AccessBytes
@@ -236,7 +237,7 @@ func New(cfg Config, now Now) (*Core, error) {
 		return nil, err
 	}
 	c.limit.keeper = newKeeper(c)
-	c.router = router.New(router.Config{Self: c.self, Boot: cfg.Boot, Timeout: cfg.RequestTimeout, Delays: c.limit.keeper.Delays}, c.members, routerView{c}, c.out)
+	c.router = router.New(router.Config{Self: c.self, Boot: cfg.Boot, Timeout: cfg.RequestTimeout, Delays: c.limit.keeper.Delays, Links: c.members.Links()}, c.members, routerView{c}, c.out)
 	if err := c.startServices(); err != nil {
 		return nil, err
 	}

@@ -43,7 +43,7 @@
 //	tablets           how a node learns of new tablets; descriptor, how it learns of their replicas
 //	format            the format of the cluster, and its raise
 //	balance           moves replicas to the nodes where they belong according to the registry
-//	transfer          sending snapshots; incoming receives them, and bulk the large ones; pace leaves time to clients
+//	transfer          sending snapshots; incoming receives them, and bulk the large ones; pace leaves time to clients; window fills the link
 //	repair            repair of damaged replicas
 //	scrub             the background read that finds damage
 //	restart           a tablet goes on with one replica after the loss of its majority

@@ -39,7 +39,7 @@ func (c *Core) Footprint() []tablet.Usage {
 		{Name: "writes that wait for replicas", Size: c.copies.Len(), Limit: acks.Limit},
 		{Name: "events that wait to be logged", Size: c.log.Len(), Limit: eventlog.Limit},
 		{Name: "snapshots being sent", Size: len(c.transfers.out), Limit: maxOutgoing},
-		{Name: "bytes of one snapshot on their way", Size: flying, Limit: windowBytes},
+		{Name: "bytes of one snapshot on their way", Size: flying, Limit: maxWindow},
 		{Name: "snapshots being received", Size: len(c.transfers.in), Limit: maxIncoming},
 		{Name: "snapshots being received in bulk", Size: c.transfers.bulks.open, Limit: maxBulks},
 		{Name: "bytes of snapshots that wait to be written", Size: queued, Limit: max(maxQueued, single)},

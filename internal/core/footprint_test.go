@@ -15,7 +15,7 @@ func TestFootprintCountsWhatIsThere(t *testing.T) {
 	for want, c := range map[string]*Core{
 		"": {},
 		"bytes of one snapshot on their way": {transfers: transfers{out: map[uint64]*outgoing{
-			1: {unacked: []chunkEnd{{size: windowBytes}, {size: 1}, {size: 1}}},
+			1: {unacked: []chunkEnd{{size: maxWindow}, {size: 1}, {size: 1}}},
 		}}},
 		"bytes of snapshots that wait to be written": {transfers: transfers{in: map[incomingKey]*incoming{
 			{transfer: 1}: {queue: [][]byte{make([]byte, maxQueued), {1}}},

@@ -23,7 +23,7 @@ type incoming struct {
 	stored         uint64               // number of chunks written
 	requestedAgain uint64               // the lost chunk that was last requested again at once
 	requestAt      time.Duration        // when to request the next chunk again, unless it arrives
-	queue          [][]byte             // chunks that wait to be written, at most chunkWindow
+	queue          [][]byte             // chunks that wait to be written, at most the sender's window
 	queued         bool                 // it is in transfers.ready, or in bulks.waiting
 	bulk           *tablet.BulkSnapshot // if it is received in bulk, until the store ingests it
 	writing        bool                 // another goroutine writes chunks of the queue to bulk

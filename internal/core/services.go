@@ -31,7 +31,7 @@ import (
 func (c *Core) startServices() (err error) {
 	cfg, h, node := &c.cfg, host{c}, &c.node
 	*node = serving.Host{
-		Self: c.self, Boot: cfg.Boot, Now: c.now.Mono, Out: c.out, Log: &c.log, Members: c.members, Slots: c.Slots, Replica: c.Replica, Touch: func(t uint32) { c.touch(c.tablet(t)) },
+		Self: c.self, Boot: cfg.Boot, Now: c.now.Mono, Out: c.out, Log: &c.log, Members: c.members, Links: c.members.Links(), Slots: c.Slots, Replica: c.Replica, Touch: func(t uint32) { c.touch(c.tablet(t)) },
 		Submit: c.submit, Background: c.inBackground, Change: c.Change, Placement: c.placement, Clock: &c.now, Random: c.rand, Long: &c.heavy.Long, Router: c.router,
 	}
 	c.heavy.Node, c.clocks.Node, c.master.core, c.surveys = node, node, c, surveys.New(node, c.ownReport)

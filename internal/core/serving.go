@@ -79,6 +79,7 @@ func (m *masterChoice) Tick() {
 	cfg, now := &c.cfg.Sentinel, c.now.Mono
 	if m.tracker == nil && cfg.Addr != "" {
 		m.tracker = failover.New(c.self, cfg.Addr, cfg.FailoverAddr, now)
+		m.tracker.Links = c.members.Links()
 	}
 	if m.Next() > now {
 		return

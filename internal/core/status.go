@@ -251,7 +251,7 @@ func (c *Core) StatusInfo() admin.Status {
 		if c.members.Live(m.ID) && p.Revision < c.members.Rearranged() {
 			out.Why = append(out.Why, fmt.Sprintf("node %s has not reported since the members changed", m.ID.Short()))
 		}
-		addTransactions(&out, m.ID.Short(), &p.Transactions)
+		addTransactions(&out, c.members.Links(), m.ID.Short(), &p.Transactions)
 		empty.add(&m, &p)
 		search.Add(m.ID, p.Search, c.advice.Describe)
 		addHints(&out, m.ID.Short(), p.Hints)

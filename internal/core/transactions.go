@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/cluster/links"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -157,7 +158,7 @@ func (t *transactions) status(settings registry.Settings) wire.Transactions {
 }
 
 // addTransactions adds the part of a node to the status of the cluster.
-func addTransactions(out *admin.Status, node string, s *wire.Transactions) {
+func addTransactions(out *admin.Status, distances *links.Table, node string, s *wire.Transactions) {
 	t := &out.Transactions
 	perSecond := func(perMinute uint64) float64 { return math.Round(float64(perMinute)/6) / 10 }
 	if perSecond(s.Commands) > t.CommandsPerSecond { // two nodes have some after a change of the leader
@@ -171,7 +172,7 @@ func addTransactions(out *admin.Status, node string, s *wire.Transactions) {
 	t.IndependentPerSecond += perSecond(s.Independent)
 	t.RetriesPerSecond += perSecond(s.Retries)
 	t.OldestLockMillis = max(t.OldestLockMillis, int64(s.OldestLock))
-	if age := time.Duration(s.OldestLock) * time.Millisecond; age >= stuckLock {
+	if age := time.Duration(s.OldestLock) * time.Millisecond; age >= distances.Wait(stuckLock, 10) {
 		out.Why = append(out.Why, fmt.Sprintf("a transaction has locked keys on node %s for %v: they wait until tablet 0 has a majority", node, age.Round(time.Second)))
 	}
 }

@@ -21,8 +21,6 @@ const (
 	maxLongAsked = maxLong + 2      // the same for replicas that ask for a snapshot, because their tablet may have no leader without them
 	maxIncoming  = 128              // snapshots that it receives at the same time
 	chunkSize    = 256 << 10        // bytes; chunks with short records are smaller
-	chunkWindow  = 16               // unacknowledged chunks to one receiver
-	windowBytes  = 1 << 20          // bytes in those chunks, unless a single one is larger
 	transferWait = 10 * time.Second // for a receiver's answer
 	resumeWithin = 30 * time.Second // after a lost connection
 	offerEvery   = time.Second      // the least time between offers of a tablet's snapshots that are not accepted
@@ -119,10 +117,11 @@ type outgoing struct {
 	boot         uint64 // the receiving process
 	replica      uint64 // the receiving replica
 	snapshot     *tablet.OutgoingSnapshot
-	sent         uint64        // number of chunks sent
-	stored       uint64        // number of chunks that the receiver has stored
-	unacked      []chunkEnd    // one entry for each sent chunk after stored
-	unackedBytes int           // total size of those chunks, in bytes
+	sent         uint64     // number of chunks sent
+	stored       uint64     // number of chunks that the receiver has stored
+	unacked      []chunkEnd // one entry for each sent chunk after stored
+	unackedBytes int        // total size of those chunks, in bytes
+	window       window
 	storedBytes  int64         // size of the stored chunks
 	resume       tablet.Cursor // the end of the last stored chunk
 	next         tablet.Cursor // the end of the last sent chunk
@@ -277,8 +276,7 @@ func (o *outgoing) nextSize(clients bool) int {
 
 // enqueueChunk queues a snapshot if its next chunk may be sent.
 func (m *transfers) enqueueChunk(o *outgoing) {
-	open := o.sent == o.stored || o.sent-o.stored < chunkWindow && o.unackedBytes < windowBytes
-	if open && !o.last && !o.reading && !slices.Contains(m.sending, o) {
+	if m.windowOpen(o) && !o.last && !o.reading && !slices.Contains(m.sending, o) {
 		m.sending = append(m.sending, o)
 	}
 }
@@ -334,6 +332,7 @@ func (c *Core) handleSnapshotAck(from ident.NodeID, m *wire.SnapshotAck) {
 				c.transfers.sent.add(c.now.Mono, e.size)
 			}
 			o.unacked, o.sizes = o.unacked[n:], o.sizes[n:]
+			o.window.measure(c.now.Mono, c.members.Links().To(from).RoundTrip, o.storedBytes)
 		}
 		if again {
 			o.offered = false
@@ -407,7 +406,7 @@ func (c *Core) tickTransfers() {
 		if o.offered && c.members.Live(o.to) {
 			if c.members.Boot(o.to) != o.boot {
 				gone = true
-			} else if c.now.Mono > o.at+offerEvery {
+			} else if c.now.Mono > o.at+c.members.Links().Wait(offerEvery, 2) {
 				c.offer(o)
 			}
 		}

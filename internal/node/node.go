@@ -18,6 +18,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/loop"
+	"github.com/quorddb/quord/internal/cluster/links"
 	"github.com/quorddb/quord/internal/cluster/membership"
 	"github.com/quorddb/quord/internal/cluster/peer"
 	"github.com/quorddb/quord/internal/cluster/registry"
@@ -53,6 +54,7 @@ type Node struct {
 	loops     *loop.Set  // nil on a system without them
 	worker    *worker
 	net       *peer.Transport
+	links     *links.Table
 	publisher *publisher
 	server    atomic.Pointer[server.Server] // set when the node is a member
 	console   *httpd.Server
@@ -280,7 +282,7 @@ func (n *Node) coreConfig(pub ed25519.PublicKey, boot uint64) core.Config {
 		Config: membership.Config{
 			Key: pub, Boot: boot, Addresses: n.addrs, Zone: n.cfg.Zone, Weight: n.cfg.Weight, Tokens: n.cfg.Tokens,
 			Ring: ring.LAN(), Seed: binary.LittleEndian.Uint64(seed[:]), Join: n.cfg.Join, Seeded: len(n.cfg.Join) > 0,
-			AsksForToken: n.cfg.AsksForToken(), Token: n.cfg.Token, CommandMemory: commandMemory(&n.cfg),
+			AsksForToken: n.cfg.AsksForToken(), Token: n.cfg.Token, CommandMemory: commandMemory(&n.cfg), Link: n.linkTo,
 		},
 		Store: n.store, MaxValue: int(n.cfg.MaxValue), RequestTimeout: n.cfg.RequestTimeout, Behind: n.store.Behind, MovesSoon: n.store.CheckpointSoon,
 		Growth: growth, Version: n.build.Version, OutOfMemory: n.outOfMemory.Store, AccessBytes: int(sharesOf(n.cfg.Memory).accesses),
@@ -352,6 +354,7 @@ func (n *Node) connect(c *core.Core, l net.Listener, key ed25519.PrivateKey, boo
 	n.worker.adoptTLS = n.tls.adopt
 	n.publisher = newPublisher(n.self, n.server.Load, n.log)
 	n.worker.publisher, n.publisher.watch = n.publisher, c.Notices().Watch
+	n.links, n.publisher.hub.Links = c.Membership().Links(), c.Membership().Links()
 	lk := peerHandler{n.worker, n.publisher}
 	gate := make(chan struct{}) // callbacks wait until the worker has its network
 	t, err := peer.Open(peer.Config{

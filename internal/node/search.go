@@ -28,7 +28,7 @@ func (b *backend) ListIndexes(ctx context.Context, s *admin.Search) {
 	if b.node.worker.disk.stalled.Load() {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*census.Patience)
+	ctx, cancel := context.WithTimeout(ctx, b.node.links.Wait(2*census.Patience, 2))
 	defer cancel()
 	r, _ := ask(ctx, b.node.worker, func(c *core.Core, done func(census.Result, error)) { // the rest of the status is valid without it
 		c.Census().Take(func(r census.Result) { done(r, nil) })

@@ -2,6 +2,7 @@ package node
 
 import (
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/links"
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/core"
 )
@@ -14,7 +15,15 @@ func (w *worker) send(to ident.NodeID, frame []byte) error {
 	if wire.IsBackground(frame) {
 		return w.net.SendBackground(to, frame)
 	}
-	return w.net.Send(to, frame)
+	return w.net.SendIn(wire.LaneOf(frame), to, frame)
+}
+
+// linkTo implements membership.Config.Link.
+func (n *Node) linkTo(id ident.NodeID) links.Link {
+	if n.net == nil { // the core is made first
+		return links.Link{}
+	}
+	return n.net.Link(id)
 }
 
 // adoptWatch tells the transport which connections need pings.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/links"
 	"github.com/quorddb/quord/internal/replica/tablet"
 )
 
@@ -14,7 +15,9 @@ func FirstTicket(boot uint64) uint64 { return boot << 40 }
 // Calls holds the questions to other nodes that have no answer yet, each with the T that waits for it. A call ends once: by Take or
 // by Expired. Its user bounds Len.
 type Calls[T any] struct {
+	// Timeout is the time for an answer, apart from two round trips of Links, which may be nil.
 	Timeout time.Duration
+	Links   *links.Table
 	open    []call[T] // the oldest first
 	lost    bool      // NodeDown has ended some before their time
 }
@@ -31,7 +34,7 @@ func (c *Calls[T]) Len() int { return len(c.open) }
 
 // Add records that a node was asked. Several nodes may be asked under one ticket.
 func (c *Calls[T]) Add(now time.Duration, ticket uint64, node ident.NodeID, waiter T) {
-	c.open = append(c.open, call[T]{ticket, node, now + c.Timeout, waiter})
+	c.open = append(c.open, call[T]{ticket, node, now + c.Links.Wait(c.Timeout, 2), waiter})
 }
 
 // Take ends the call that a node has answered. It returns false if there is none.

@@ -13,6 +13,7 @@ import (
 	"github.com/quorddb/quord/internal/base/eventlog"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/cluster/links"
 	"github.com/quorddb/quord/internal/cluster/membership"
 	"github.com/quorddb/quord/internal/cluster/placement"
 	"github.com/quorddb/quord/internal/cluster/registry"
@@ -54,6 +55,7 @@ type Host struct {
 	Out     *wire.Outbox
 	Log     *eventlog.Log
 	Members *membership.Membership
+	Links   *links.Table
 	// Slots returns the tablets and the layout that the node knows, or nil.
 	Slots func() *slot.Map
 	// Replica returns this node's replica of a tablet, or nil. Touch adds it to the next turn.

@@ -110,14 +110,14 @@ func texts(reply string) (all []string) {
 func (c *Carts) Check() {
 	w := c.w
 	c.stopped = true
-	if !w.Until(4*replyTimeout, func() bool { return c.busy == 0 && w.waitingHints() == "" }) {
+	if !w.Until(4*w.replyTimeout(), func() bool { return c.busy == 0 && w.waitingHints() == "" }) {
 		w.violate("%d clients of carts wait for a reply; hints: %q", c.busy, w.waitingHints())
 		return
 	}
 	chance := w.generator("audit of carts")
 	for _, audit := range c.History.Audits() {
 		call := w.serving(chance).Ask(audit...)
-		if w.Until(replyTimeout, call.Over); !call.OK() {
+		if w.Until(w.replyTimeout(), call.Over); !call.OK() {
 			w.violate("%q fails after the cluster has settled: %s", audit, call.Reply())
 			return
 		}

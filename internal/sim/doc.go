@@ -36,7 +36,7 @@
 //   - world and event_queue: the events, in order of time; chance: the random generators
 //   - machine, disk: a computer with clocks, a disk and power
 //   - process: a node that runs on a machine: its turns, and its waits for the disk
-//   - network: connections, frames, partitions; keepalive: when a silent connection ends; traffic: counts of frames
+//   - network: connections, frames, partitions; distance: round trips, bandwidths and lanes; keepalive: when a silent connection ends; traffic: counts of frames
 //   - large: a cluster that begins with hundreds of nodes; scale: what their number costs
 //   - session, load, fill, history: requests; the clients; the data that they store first; their results,
 //     checked for linearizability

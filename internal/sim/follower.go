@@ -59,7 +59,7 @@ func (r *run) follow() *follower {
 	for caller, end := uint64(1), w.now+time.Minute; f.cursor.History == 0; {
 		w.Run(20 * ms)
 		c := m.Submit(&request.Request{TabletEnd: w.slots.At(0).End, Layout: request.AnyLayout, Commands: []request.Command{cut.Mark(caller)}})
-		if !w.Until(replyTimeout, c.Over) || w.now > end {
+		if !w.Until(w.replyTimeout(), c.Over) || w.now > end {
 			w.violate("there is no first cursor: %s", c.Reply())
 			return f
 		}
@@ -205,7 +205,7 @@ func (f *follower) check() {
 	w := f.r.w
 	f.stopped, w.levels.open = true, false // the feed catches up only after the last write
 	idle := func() bool { return f.busy == 0 }
-	w.Until(4*replyTimeout, idle)
+	w.Until(4*w.replyTimeout(), idle)
 	if f.r.within(20*sec, f.difference) && !f.ended {
 		f.seams.check()
 	}
@@ -213,7 +213,7 @@ func (f *follower) check() {
 	for i := range accounts {
 		f.send(w.serving(f.chance), []string{"DEL", accountPrefix + strconv.Itoa(i), diaryPrefix + strconv.Itoa(i)}, func() {})
 	}
-	w.Until(4*replyTimeout, idle)
+	w.Until(4*w.replyTimeout(), idle)
 }
 
 func (f *follower) difference() string {

@@ -103,7 +103,7 @@ func (l *Levels) next(chance *rand.Rand) {
 		}
 	}
 	m.ask(level, end, [][]string{args})
-	l.w.after(replyTimeout, func() { end(nil) })
+	l.w.after(l.w.replyTimeout(), func() { end(nil) })
 }
 
 // judge checks a reply. seen and latest are those of the counter when the request began.

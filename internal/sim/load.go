@@ -71,9 +71,10 @@ type client struct {
 	unserved pendingOp
 }
 
+// replyTimeout is the time that a client waits for a reply: longer than a running node needs.
+func (w *World) replyTimeout() time.Duration { return w.cfg.RequestTimeout + 2*time.Second }
+
 const (
-	// replyTimeout is the time that a client waits for a reply: longer than a running node needs.
-	replyTimeout = requestTimeout + 2*time.Second
 	// Keys in use of each kind. After maxOps operations, or maxUnknown operations with an unknown outcome, the clients
 	// replace a key by a new one, so that its history can be checked.
 	keysInUse = 18
@@ -357,7 +358,7 @@ func (c *client) askAll(run []pendingOp, then func()) {
 	if l.copies > 0 && len(run) == 1 && run[0].o.verb == set1 && c.chance.IntN(2) == 0 {
 		copies = l.copies
 	}
-	call, limit := &Call{level: level, copies: copies, then: end}, replyTimeout
+	call, limit := &Call{level: level, copies: copies, then: end}, l.w.replyTimeout()
 	if run[0].waits {
 		limit += longestWait
 		c.at.await(call, commands[0])
@@ -435,7 +436,7 @@ func (l *Load) judge(k *keyHistory, o *op, q *Call, i int) {
 // Stop ends the load and waits for the last replies.
 func (l *Load) Stop() {
 	l.open = false
-	if !l.w.Until(replyTimeout+longestWait+sec, l.idle) && len(l.w.violations) == 0 {
+	if !l.w.Until(l.w.replyTimeout()+longestWait+sec, l.idle) && len(l.w.violations) == 0 {
 		l.w.violate("clients still wait for an answer")
 	}
 }

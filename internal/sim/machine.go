@@ -175,9 +175,9 @@ func (m *Machine) config(boot uint64) core.Config {
 	cfg := core.Config{
 		Config: membership.Config{
 			Key: m.dir.key, Boot: boot, Addresses: m.addrs, Zone: m.zone, Weight: 1, Tokens: m.w.cfg.Tokens,
-			Ring: ring.Local(), Seed: m.chance.starts.Uint64(), Seeded: len(m.seeds) > 0, CommandMemory: m.CommandMemory,
+			Ring: ring.Local(), Seed: m.chance.starts.Uint64(), Seeded: len(m.seeds) > 0, CommandMemory: m.CommandMemory, Link: m.linkTo,
 		},
-		Store: m.dir.disk, MaxValue: MaxValue, RequestTimeout: requestTimeout, Settle: 500 * time.Millisecond,
+		Store: m.dir.disk, MaxValue: MaxValue, RequestTimeout: m.w.cfg.RequestTimeout, Settle: 500 * time.Millisecond,
 		Lanes: core.Lanes{Count: cmp.Or(m.w.cfg.Lanes, 4), Commands: 1, Run: backwards}, Background: m.background, BulkBytes: m.w.cfg.BulkBytes,
 	}
 	cfg.Indexing.Pending = m.w.cfg.PendingKeys

@@ -23,6 +23,7 @@ func (p *Process) beginMessaging() {
 		return
 	}
 	p.messages = &messaging{hub: pubsub.New(p.m.dir.id)}
+	p.messages.hub.Links = p.core.Membership().Links()
 	p.tickHub()
 }
 

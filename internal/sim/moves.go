@@ -173,7 +173,7 @@ func (s *residents) check() {
 	for _, key := range s.stored {
 		q := w.serving(chance).Plan([][]string{{"GET", key}})
 		q.Send()
-		if w.Until(replyTimeout, q.Over); found[key] != 1 || len(q.Replies) == 0 || say(q.Replies[0]) != key {
+		if w.Until(w.replyTimeout(), q.Over); found[key] != 1 || len(q.Replies) == 0 || say(q.Replies[0]) != key {
 			w.violate("the key %s is lost: SCAN finds it %d times, and GET answers %q", key, found[key], q.Replies)
 			return
 		}

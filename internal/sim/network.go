@@ -6,8 +6,10 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/links"
 	"github.com/quorddb/quord/internal/cluster/membership"
 	"github.com/quorddb/quord/internal/cluster/pubsub"
+	"github.com/quorddb/quord/internal/cluster/wire"
 )
 
 // network connects the machines. Two processes share one connection, which delivers frames in order, like that of
@@ -34,12 +36,14 @@ type direction struct{ from, to int }
 
 // link is a connection.
 type link struct {
-	ends  [2]*Process // the process on the machine with the lower index first
-	open  bool
-	since time.Duration    // time of the handshake
-	last  [2]time.Duration // arrival of the last frame in each direction
-	free  [2]time.Duration // when each direction has transmitted all its frames, with limited bandwidth
-	held  [2][][]byte      // frames that wait for the end of a cut
+	ends    [2]*Process // the process on the machine with the lower index first
+	open    bool
+	since   time.Duration    // time of the handshake
+	last    [2]time.Duration // arrival of the last frame in each direction
+	path    Path
+	senders [2]transmitter
+	meters  [2]links.Meter // of each end
+	held    [2][][]byte    // frames that wait for the end of a cut
 	// unsent counts the bytes in flight in each direction, held frames included.
 	unsent [2]int
 	told   [2]bool        // the sides that have noticed the end of the connection
@@ -159,7 +163,9 @@ func (n *network) connect(a, b *Process) *link {
 	if a.m.index > b.m.index {
 		a, b = b, a
 	}
-	l := &link{ends: [2]*Process{a, b}, open: true, since: n.w.now}
+	l := &link{ends: [2]*Process{a, b}, open: true, since: n.w.now, path: n.w.path(a.m, b.m)}
+	l.meters[0].Pinged(l.path.RoundTrip)
+	l.meters[1].Pinged(l.path.RoundTrip)
 	l.chance = [2]*linkChance{n.chance(a.m, b.m), n.chance(b.m, a.m)}
 	n.links[pair(a.m, b.m)] = l
 	return l
@@ -202,7 +208,7 @@ func (n *network) gone(m *Machine, heard bool) {
 		if l == nil {
 			continue
 		}
-		after := between(n.chance(m, o).closes, minLatency, 2*time.Millisecond)
+		after := l.path.RoundTrip/2 + between(n.chance(m, o).closes, minLatency, 2*time.Millisecond)
 		if !heard || n.cuts[direction{m.index, o.index}] > 0 {
 			after = bySilence
 		}
@@ -216,7 +222,7 @@ func (n *network) gone(m *Machine, heard bool) {
 
 // silenceDelay returns a delay after which one machine notices the silence of another.
 func (n *network) silenceDelay(silent, listener *Machine) time.Duration {
-	return between(n.chance(silent, listener).closes, silence, silence+silence/4)
+	return 2*min(n.w.path(silent, listener).RoundTrip, silence) + between(n.chance(silent, listener).closes, silence, silence+silence/4)
 }
 
 // remembers reports whether another node has yet to notice the end of the machine's previous process.
@@ -410,14 +416,20 @@ func (n *network) send(p *Process, to ident.NodeID, frame []byte) {
 	}
 }
 
-// deliver delivers a frame, after all earlier ones unless frames are being reordered.
+// deliver delivers a frame, after all earlier ones of its lane unless frames are being reordered.
 func (n *network) deliver(l *link, side int, frame []byte) {
-	from, to := l.ends[side], l.ends[1-side]
-	at := n.w.now + between(l.chance[side].latency, minLatency, maxLatency)
-	if rate := n.w.cfg.Bandwidth; rate > 0 {
-		l.free[side] = max(l.free[side], n.w.now) + time.Duration(len(frame))*sec/time.Duration(rate)
-		at += l.free[side] - n.w.now
+	l.unsent[side] += len(frame)
+	if lane := wire.LaneOf(frame); lane != links.Short && l.path.Bandwidth > 0 {
+		n.enqueue(l, side, lane, frame)
+		return
 	}
+	n.arrive(l, side, frame, n.transmit(l, side, len(frame)))
+}
+
+// arrive delivers a frame whose last byte leaves at a time.
+func (n *network) arrive(l *link, side int, frame []byte, leaves time.Duration) {
+	from, to := l.ends[side], l.ends[1-side]
+	at := leaves + l.path.RoundTrip/2 + between(l.chance[side].latency, minLatency, maxLatency)
 	if slow := n.slow + n.slowTo[direction{from.m.index, to.m.index}]; slow > 0 {
 		at += between(l.chance[side].faults, 0, slow)
 	}
@@ -425,7 +437,6 @@ func (n *network) deliver(l *link, side int, frame []byte) {
 		at = max(at, l.last[side])
 		l.last[side] = at
 	}
-	l.unsent[side] += len(frame)
 	n.w.queue.add(at, func() {
 		l.unsent[side] -= len(frame)
 		if !l.open || to.m.proc != to {

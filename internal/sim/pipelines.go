@@ -127,8 +127,8 @@ func (c *pipeliner) await(q *Pipeline, commands []ownCommand) {
 		}
 		return
 	}
-	if !p.paused && w.now-max(q.stepped, p.woke) > replyTimeout {
-		w.violate("a pipeline has no end after %v: %s at %s", replyTimeout, commands[0].args, p.m.Name())
+	if !p.paused && w.now-max(q.stepped, p.woke) > w.replyTimeout() {
+		w.violate("a pipeline has no end after %v: %s at %s", w.replyTimeout(), commands[0].args, p.m.Name())
 	}
 	w.after(20*ms, func() { c.await(q, commands) })
 }

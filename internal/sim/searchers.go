@@ -48,7 +48,7 @@ func (w *World) Searchers(clients int, think time.Duration) *Searchers {
 	}
 	for _, of := range []source{hashArticle, jsonArticle} {
 		call := w.Running()[0].ChangeIndexes(definition(indexNames[of], of)...)
-		if w.Until(replyTimeout, call.Over); call.Reply() != "+OK\r\n" {
+		if w.Until(w.replyTimeout(), call.Over); call.Reply() != "+OK\r\n" {
 			w.violate("FT.CREATE answers %s", call.Reply())
 		}
 	}
@@ -167,7 +167,7 @@ func (s *Searchers) Check() {
 		s.Settled()
 	}
 	idle := func() bool {
-		if !w.Until(4*replyTimeout, func() bool { return s.busy == 0 }) && len(w.violations) == 0 {
+		if !w.Until(4*w.replyTimeout(), func() bool { return s.busy == 0 }) && len(w.violations) == 0 {
 			w.violate("clients that search still wait for an answer")
 		}
 		return len(w.violations) == 0

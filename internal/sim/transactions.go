@@ -148,8 +148,8 @@ func (w *World) awaitReplies(q *Pipeline, commands [][]string, then func(replies
 				}
 			}
 			then(q.Replies)
-		case !p.paused && w.now-max(q.stepped, p.woke) > replyTimeout:
-			w.violate("a command has no end after %v: %.200q at %s", replyTimeout, commands[0], p.m.Name())
+		case !p.paused && w.now-max(q.stepped, p.woke) > w.replyTimeout():
+			w.violate("a command has no end after %v: %.200q at %s", w.replyTimeout(), commands[0], p.m.Name())
 		default:
 			w.after(min(max((w.now-q.stepped)/4, ms/4), 20*ms), await) // the history needs the time of the reply
 		}
@@ -189,7 +189,7 @@ func (t *Transactions) Check() {
 		t.Settled()
 	}
 	idle := func() bool { return t.busy == 0 }
-	w.Until(4*replyTimeout, idle)
+	w.Until(4*w.replyTimeout(), idle)
 	var audit func(group int)
 	audit = func(group int) {
 		if group < t.History.Groups() {

@@ -40,6 +40,10 @@ type Config struct {
 	Zones int
 	// Bandwidth limits each direction between two machines, in bytes a second. Default 0: unlimited.
 	Bandwidth int64
+	// Paths returns the path between two machines by their indexes, the lower one first. Default: all are in one room.
+	Paths func(a, b int) Path
+	// RequestTimeout is that of the nodes. Default 5s.
+	RequestTimeout time.Duration
 	// Background bounds the time that the work of a node's other goroutines takes, such as a round of indexing or a long read. Most takes a
 	// small part of it. Default 0: all takes a microsecond.
 	Background time.Duration
@@ -63,6 +67,7 @@ func (c Config) withDefaults() Config {
 	set(&c.Replicas, 3)
 	set(&c.Format, registry.Format)
 	set(&c.ReplaceAfter, 20*time.Second)
+	set(&c.RequestTimeout, requestTimeout)
 	if c.NewDisk == nil {
 		c.NewDisk = NewDisk
 	}

@@ -118,29 +118,30 @@ var layout = map[string]struct {
 	"internal/redis/request":          {pure, "command eval"},
 
 	"internal/cluster/jointoken":  {pure, "ident"},
+	"internal/cluster/links":      {pure, "ident"},
 	"internal/cluster/ring":       {pure, "codec ident"},
 	"internal/cluster/placement":  {pure, "ident ring slot"},
 	"internal/cluster/bootstrap":  {pure, "codec ident"},
 	"internal/cluster/registry":   {pure, "acl admin format ident jointoken kv placement policy ring slot"},
 	"internal/cluster/growth":     {pure, "slot"},
 	"internal/cluster/policy":     {pure, "eviction request slot"},
-	"internal/cluster/pubsub":     {pure, "codec ident"},
+	"internal/cluster/pubsub":     {pure, "codec ident links"},
 	"internal/cluster/upgrade":    {pure, "admin format ident registry wire"},
-	"internal/cluster/wire":       {pure, "bootstrap codec format ident request ring slot"},
-	"internal/cluster/membership": {pure, "bootstrap eventlog format ident jointoken kv registry ring wire"},
-	"internal/cluster/failover":   {pure, "ident wire"},
-	"internal/cluster/peer":       {shell, "codec ident loop"},
+	"internal/cluster/wire":       {pure, "bootstrap codec format ident links request ring slot"},
+	"internal/cluster/membership": {pure, "bootstrap eventlog format ident jointoken kv links registry ring wire"},
+	"internal/cluster/failover":   {pure, "ident links wire"},
+	"internal/cluster/peer":       {shell, "codec ident links loop"},
 
 	"internal/replica/tabletime":    {pure, ""},
 	"internal/replica/deletions":    {pure, "codec kv"},
 	"internal/replica/txn":          {pure, "codec command eval format record request resp slot watch"},
 	"internal/replica/statemachine": {pure, "backlog codec collection command deletions eval eviction format growth hint history ident kv ledger longstring pages parts quota record recorder request resp script slot txn watch"},
-	"internal/replica/tablet":       {pure, "backlog codec eval eviction format hint ident kv pages quota request slot slowmotion statemachine tabletime txn"},
+	"internal/replica/tablet":       {pure, "backlog codec eval eviction format hint ident kv links pages quota request slot slowmotion statemachine tabletime txn"},
 	"internal/replica/recovery":     {pure, "ident kv membership registry request slot statemachine tablet"},
 	"internal/replica/backlog":      {pure, "codec history kv request resp slot txn"},
 	"internal/replica/survey":       {pure, "codec ident slot tablet"},
 
-	"internal/serving":              {pure, "eventlog ident membership placement registry request router slot statemachine tablet wire"},
+	"internal/serving":              {pure, "eventlog ident links membership placement registry request router slot statemachine tablet wire"},
 	"internal/serving/surveys":      {pure, "ident serving survey tablet wire"},
 	"internal/serving/outage":       {pure, "admin ident kv membership placement registry serving survey surveys tablet"},
 	"internal/serving/clocks":       {pure, "admin serving tablet tabletime wire"},
@@ -150,9 +151,9 @@ var layout = map[string]struct {
 	"internal/serving/readiness":    {pure, "ident kv outage placement registry serving survey surveys tablet"},
 	"internal/serving/sessiontoken": {pure, "codec ident slot"},
 	"internal/serving/pipeline":     {pure, "command eval request resp script slot"},
-	"internal/serving/router":       {pure, "eval ident request slot statemachine tablet txn wire"},
+	"internal/serving/router":       {pure, "eval ident links request slot statemachine tablet txn wire"},
 	"internal/serving/participant":  {pure, "format hint kv request serving statemachine tablet txn"},
-	"internal/serving/coordinator":  {pure, "acks backlog collection command eval format ident participant record request resp script serving slot statemachine tablet txn watch"},
+	"internal/serving/coordinator":  {pure, "acks backlog collection command eval format ident links participant record request resp script serving slot statemachine tablet txn watch"},
 	"internal/serving/witness":      {pure, "ident request resp serving wire"},
 	"internal/serving/hints":        {pure, "clocks codec eval eventlog format hint ident kv registry request resp serving slot statemachine tablet wire"},
 	"internal/serving/waits":        {pure, "command eval ident request resp router serving statemachine tablet"},
@@ -181,7 +182,7 @@ var layout = map[string]struct {
 	"internal/core": {
 		pure,
 		`acks admin backlog census clocks collection command coordinator cut eval eventlog eviction failover family fetching format growth heavy hint hints history ident indexing
-		kv lag layouts limits localread locate longread membership mover notices outage pages participant pipeline placement policy pubsub quorum quota
+		kv lag layouts limits links localread locate longread membership mover notices outage pages participant pipeline placement policy pubsub quorum quota
 		readiness record recovery registry request resp ring router serving sessiontoken slot statemachine survey surveys tablet tabletime txn upgrade
 		waits wire witness`,
 	},
@@ -219,7 +220,7 @@ var layout = map[string]struct {
 	"internal/sim/serial": {pure, "resp"},
 	"internal/sim": {
 		pure,
-		`admin allkeys blocking carts collection command core cut definitions driver eval eventlog eviction fanout feed format gather history hot ident kv membership mirror mover parts pipeline placement
+		`admin allkeys blocking carts collection command core cut definitions driver eval eventlog eviction fanout feed format gather history hot ident kv links membership mirror mover parts pipeline placement
 		policy pubsub record recovery registry request resp ring search/schema script serial slot statemachine store/memstore tablet watching wire`,
 	},
 

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/links"
 	"github.com/quorddb/quord/internal/cluster/wire"
 )
 
@@ -66,6 +67,9 @@ func (s *State) Equal(o *State) bool {
 
 // Tracker is one node's part in the choice.
 type Tracker struct {
+	// Links makes the tracker wait longer for far nodes. It may be nil.
+	Links *links.Table
+
 	self  ident.NodeID
 	own   wire.Failover
 	state *State
@@ -96,7 +100,7 @@ func (t *Tracker) Update(now time.Duration, members []Member, serves, closing bo
 	switch {
 	case !serves:
 		t.own.Role, t.masterAt = wire.RoleUnable, now
-		next.Serving = t.state.Serving && now-t.servedAt < CutOffAfter
+		next.Serving = t.state.Serving && now-t.servedAt < t.Links.Wait(CutOffAfter, 4)
 		t.settled = !next.Serving
 	default:
 		t.servedAt = now
@@ -173,7 +177,7 @@ func (t *Tracker) choose(now time.Duration, members []Member, closing bool) iden
 			}
 		}
 	}
-	waited := now-t.masterAt >= patience
+	waited := now-t.masterAt >= t.Links.Wait(patience, 2)
 	if claim.id.IsZero() && !followed && best.id == t.self && (best.by > 0 || waited) {
 		claim = rank{newest + 1, t.self}
 	}
@@ -184,7 +188,7 @@ func (t *Tracker) choose(now time.Duration, members []Member, closing bool) iden
 		t.own.Role = wire.RoleReplica
 	default:
 		t.own.Role, t.own.Epoch = wire.RoleSearching, newest
-		if now-t.masterAt >= standInAfter && !closing {
+		if now-t.masterAt >= t.Links.Wait(standInAfter, 3) && !closing {
 			return t.self
 		}
 		return ident.NodeID{}

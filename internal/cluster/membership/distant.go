@@ -136,14 +136,14 @@ func concernsAll(old, s *wire.NodeStatus) bool {
 }
 
 // sendToDistant sends a status to the distant members that are due, that have just connected, or to all if it concerns them.
-// Distant members are no witnesses, so it lacks the list of disconnected members.
+// Distant members are no witnesses, so it lacks the list of disconnected members. It has only the longest link.
 func (m *Membership) sendToDistant(old *wire.NodeStatus, s wire.NodeStatus) {
 	d := &m.distance
 	all, turn := d.toAll || concernsAll(old, &s), 0
 	if m.now >= d.turnAt {
 		d.turnAt, turn = m.statusAt, max(minTurn, (len(d.distant)+distantRounds-1)/distantRounds)
 	}
-	d.toAll, s.Disconnected = false, nil
+	d.toAll, s.Disconnected, s.Links = false, nil, s.Links[:min(len(s.Links), 1)]
 	first, found := slices.BinarySearchFunc(d.distant, d.lastTurn, ident.NodeID.Compare)
 	if found {
 		first++

@@ -10,6 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/base/eventlog"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/jointoken"
+	"github.com/quorddb/quord/internal/cluster/links"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/cluster/ring"
 	"github.com/quorddb/quord/internal/cluster/wire"
@@ -42,6 +43,8 @@ type Config struct {
 	Token jointoken.Token
 	// Bootstrap lets a node that is in no cluster take part in creating one. It may be nil.
 	Bootstrap *Bootstrap
+	// Link returns the link to another node. It may be nil.
+	Link func(ident.NodeID) links.Link
 }
 
 // Joiner describes this node for its admission, without tokens.
@@ -64,7 +67,8 @@ type Membership struct {
 	events []Event
 
 	peers map[ident.NodeID]*peer // all connected nodes and all members
-	ring  *ring.Ring             // this node's tokens; nil until the registry lists the node
+	links links.Table
+	ring  *ring.Ring // this node's tokens; nil until the registry lists the node
 
 	phase        phase
 	started      time.Duration // when this process learned of its cluster
@@ -92,6 +96,7 @@ func New(cfg Config, store kv.Reader, out *wire.Outbox, log *eventlog.Log, now t
 		View: newView(ident.NodeOf(cfg.Key), cfg.Boot), cfg: cfg, store: store, out: out, log: log, now: now,
 		peers: map[ident.NodeID]*peer{},
 	}
+	m.links.Measure, out.Links = cfg.Link, &m.links
 	m.distance.lastTurn = m.self // so that the nodes do not all send to the same ones
 	m.changes.marking, m.guard.versions = map[ident.NodeID]bool{}, map[ident.NodeID]uint64{}
 	m.wrongCluster.seeds = map[string]seed{}
@@ -179,6 +184,7 @@ func (m *Membership) Tick(leadsRegistry bool) {
 	if m.now >= m.contactsAt {
 		m.contactsAt = m.NextPeriod(contactsEvery)
 		m.tickTokens()
+		m.updateLongest()
 		// Leaders keep sending to the replicas of a removed node for a while. Those frames are dropped.
 		m.out.Retain(func(id ident.NodeID) bool { return m.Live(id) || m.IsMember(id) })
 	}

@@ -56,6 +56,7 @@ func (m *Membership) PeerUp(id ident.NodeID, process Process, wall int64, inClus
 		n.StatusAt = m.now
 	}
 	m.View = m.withNode(id, &n)
+	m.setLongest(max(m.links.Longest(), m.links.To(id).RoundTrip))
 	if v := m.bootstrap.voter; v != nil {
 		v.Connected(id, inCluster)
 	}
@@ -115,7 +116,7 @@ func (m *Membership) StatusDue() bool { return m.now >= m.statusAt }
 // that concern the membership.
 func (m *Membership) SendStatus(s *wire.NodeStatus) {
 	m.statusAt = m.NextPeriod(statusEvery)
-	s.Revision, s.Disconnected = m.Registry().Revision(), m.disconnected()
+	s.Revision, s.Disconnected, s.Links = m.Registry().Revision(), m.disconnected(), m.OwnLinks()
 	old, near := m.nodes.find(m.self).Status, m.closeOthers()
 	m.View = m.withNode(m.self, &Node{Boot: m.cfg.Boot, Status: s})
 	for _, id := range near {

@@ -78,6 +78,7 @@ func (m *Membership) enterRing(self *registry.Member, goesOn bool) {
 	}
 	m.ring = r
 	r.AllowRest(m.Large())
+	r.SetRoundTrip(m.links.Longest())
 	if goesOn {
 		r.Abstain(m.now)
 	}

@@ -65,7 +65,7 @@ type Settings struct {
 	WriteTimeout time.Duration
 	// PingEvery is the time without outgoing data after which a keepalive frame is sent. Default 200 ms.
 	PingEvery time.Duration
-	// Silence ends a connection if no data arrives for this time. It must be at least two PingEvery. Default 1 s.
+	// Silence ends a connection if no data arrives for this time and two round trips. It must be at least two PingEvery. Default 1 s.
 	Silence time.Duration
 	// BackoffMin is the maximum wait before the first attempt to reconnect. The wait doubles with each further attempt,
 	// up to BackoffMax. Defaults 10 ms and 1 s.

@@ -4,7 +4,7 @@
 // It owns sockets, queues, handshakes, keepalive and reconnecting. It does not interpret frames, and it does not know
 // the members of the cluster: Config.Check accepts or refuses a node.
 //
-// Guarantees: the frames of one connection arrive complete, unaltered and in order. Queued data stays within
+// Guarantees: the frames of one lane (links.Lane) arrive complete, unaltered and in order. Queued data stays within
 // Settings.MaxQueue. A node that died or fell silent is reported; a distant one later (SetDistant).
 // When a connection is made, both nodes have proved
 // their identity, and its data is encrypted.
@@ -28,6 +28,7 @@
 //	          the node that the dialler expects at this address (16; zero: any node; zero from the acceptor)
 //	          length of the address (1)  address
 //	          length of the proof (1)  proof that the node may connect (not interpreted here)
+//	          features (1; bit 0: the node can receive pieces; absent up to format 4)
 //	          (further fields, which this version skips)
 //
 // The acceptor closes the connection without an answer if the dialler has not proved that it may connect (ErrStranger),
@@ -53,10 +54,13 @@
 //	kind 0  data: the payload of Send
 //	kind 1  ping: a time (8), which only its sender interprets
 //	kind 2  pong: the time of the ping that it answers (8)
+//	kind 3  a piece of a frame in the lane links.Long; the pieces of a frame together are its header and its payload
+//	kind 4  the same for links.Copy
 //
 // Frames need no checksum, because TLS authenticates every byte. A length over Settings.MaxFrame or an unknown kind ends
 // the connection before memory is allocated. Keepalive frames overtake waiting data: they wait only for the piece that is
-// being written, 256 KiB or one frame.
+// being written, 256 KiB or one frame. Short frames overtake those of the other lanes between two pieces, or between two
+// frames if the other node cannot receive pieces.
 //
 // # Concurrency
 //

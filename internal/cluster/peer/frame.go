@@ -24,6 +24,8 @@ const (
 	kindData kind = iota
 	kindPing
 	kindPong
+	kindLongPiece // kindPong + links.Long
+	kindCopyPiece
 )
 
 // header returns the header of a frame.
@@ -35,35 +37,44 @@ func appendKeepalive(dst []byte, k kind, nanos int64) []byte {
 	return binary.BigEndian.AppendUint64(dst, uint64(nanos))
 }
 
-// readFrame reads one frame. It allocates the payload after checking its length. It returns io.EOF only at the end of a
-// frame.
-func readFrame(r *bufio.Reader, limit int) (kind, []byte, error) {
+// readHeader reads the header of a frame, and checks its length. It returns io.EOF only before the first byte.
+func readHeader(r *bufio.Reader, limit int) (k kind, length int, err error) {
 	h, err := r.Peek(frameHeader)
 	if err != nil {
-		if err == io.EOF && len(h) > 0 {
-			err = io.ErrUnexpectedEOF
+		if len(h) > 0 {
+			err = unexpected(err)
 		}
-		return 0, nil, err
+		return 0, 0, err
 	}
 	word := binary.BigEndian.Uint32(h)
 	k, n := kind(word>>kindShift), int(word&frameLimit)
 	switch {
-	case k > kindPong:
-		return 0, nil, fmt.Errorf("%w: kind %d is unknown", ErrFrame, k)
-	case k == kindData && n > limit:
-		return 0, nil, fmt.Errorf("%w: %d bytes of payload, at most %d are allowed", ErrFrame, n, limit)
-	case k != kindData && n != keepaliveLength:
-		return 0, nil, fmt.Errorf("%w: a keepalive frame of %d bytes, want %d", ErrFrame, n, keepaliveLength)
-	}
-	if _, err := r.Discard(frameHeader); err != nil {
-		return 0, nil, err // impossible: Peek has returned these bytes
-	}
-	payload := make([]byte, n)
-	if _, err := io.ReadFull(r, payload); err != nil {
-		if err == io.EOF {
-			err = io.ErrUnexpectedEOF
+	case k > kindCopyPiece:
+		return 0, 0, fmt.Errorf("%w: kind %d is unknown", ErrFrame, k)
+	case k == kindPing || k == kindPong:
+		if n != keepaliveLength {
+			return 0, 0, fmt.Errorf("%w: a keepalive frame of %d bytes, want %d", ErrFrame, n, keepaliveLength)
 		}
-		return 0, nil, err
+	case n > limit:
+		return 0, 0, fmt.Errorf("%w: %d bytes of payload, at most %d are allowed", ErrFrame, n, limit)
 	}
-	return k, payload, nil
+	_, err = r.Discard(frameHeader)
+	return k, n, err
+}
+
+// readPayload reads the payload of a frame.
+func readPayload(r *bufio.Reader, length int) ([]byte, error) {
+	payload := make([]byte, length)
+	if _, err := io.ReadFull(r, payload); err != nil {
+		return nil, unexpected(err)
+	}
+	return payload, nil
+}
+
+// unexpected returns the error of a read in the middle of a frame.
+func unexpected(err error) error {
+	if err == io.EOF {
+		return io.ErrUnexpectedEOF
+	}
+	return err
 }

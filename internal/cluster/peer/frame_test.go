@@ -75,7 +75,7 @@ func TestCutFramesAreRefused(t *testing.T) {
 func TestOversizedFramesTakeNoMemory(t *testing.T) {
 	claim := frameOf(kindData, make([]byte, 1<<20))[:frameHeader]
 	for name, stream := range map[string][]byte{
-		"data": claim, "ping": frameOf(kindPing, make([]byte, 9)), "unknown": frameOf(kindPong+1, nil),
+		"data": claim, "ping": frameOf(kindPing, make([]byte, 9)), "unknown": frameOf(kindCopyPiece+1, nil),
 	} {
 		r := bufio.NewReader(bytes.NewReader(stream))
 		if _, _, err := readFrame(r, 1<<20-1); !errors.Is(err, ErrFrame) {
@@ -179,4 +179,14 @@ func FuzzReadFrame(f *testing.F) {
 			t.Fatalf("%x was read as %x", stream, again)
 		}
 	})
+}
+
+// readFrame reads one frame, or one piece as it is.
+func readFrame(r *bufio.Reader, limit int) (kind, []byte, error) {
+	k, n, err := readHeader(r, limit)
+	if err != nil {
+		return 0, nil, err
+	}
+	payload, err := readPayload(r, n)
+	return k, payload, err
 }

@@ -14,7 +14,7 @@ import (
 // The messages of the handshake and their encoding. doc.go describes the format.
 
 const (
-	// greetingMin is the length of a greeting with an empty address and no proof, without its length field.
+	// greetingMin is the length of a greeting with an empty address, no proof and no features, without its length field.
 	greetingMin = 8 + helloMin
 	greetingMax = 4096
 	helloMin    = ident.Size + 4*8 + ident.Size + 1 + 1
@@ -33,10 +33,15 @@ type greeting struct {
 	// instance is random for each Transport. It distinguishes a process from its predecessor.
 	instance uint64
 	hello    Hello
+	// features tells what the node can receive. It is 0 from format 4 and before.
+	features byte
 }
 
+// takesPieces is the feature of a node that can receive frames in pieces.
+const takesPieces = 1
+
 func (g *greeting) encode() []byte {
-	n := greetingMin + len(g.hello.Address) + len(g.hello.Proof)
+	n := greetingMin + len(g.hello.Address) + len(g.hello.Proof) + 1
 	b := binary.BigEndian.AppendUint16(make([]byte, 0, 2+n), uint16(n))
 	b = binary.BigEndian.AppendUint64(b, g.instance)
 	b = append(b, g.hello.Cluster[:]...)
@@ -46,7 +51,8 @@ func (g *greeting) encode() []byte {
 	b = binary.BigEndian.AppendUint64(b, uint64(g.hello.WallMillis))
 	b = append(b, g.hello.Expected[:]...)
 	b = append(append(b, byte(len(g.hello.Address))), g.hello.Address...)
-	return append(append(b, byte(len(g.hello.Proof))), g.hello.Proof...)
+	b = append(append(b, byte(len(g.hello.Proof))), g.hello.Proof...)
+	return append(b, g.features)
 }
 
 // readGreeting reads a greeting. It ignores further fields at its end, which later versions may add.
@@ -71,6 +77,9 @@ func readGreeting(r io.Reader) (g greeting, err error) {
 	fields.Fill(h.Expected[:])
 	h.Address = printable(fields.Bytes(uint64(fields.Byte())))
 	h.Proof = string(fields.Bytes(uint64(fields.Byte())))
+	if !fields.Failed() && !fields.Done() {
+		g.features = fields.Byte()
+	}
 	if fields.Failed() {
 		return greeting{}, fmt.Errorf("%w: a greeting ends in the middle", ErrHandshake)
 	}

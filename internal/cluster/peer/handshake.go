@@ -107,7 +107,9 @@ func (t *Transport) greet(nc net.Conn, p Peer, want ident.NodeID) (c *conn, refu
 			return nil, nil, err
 		}
 	}
-	return newConn(t, nc, p, theirs.instance), refusal, nil
+	c = newConn(t, nc, p, theirs.instance)
+	c.takesPieces = theirs.features&takesPieces != 0
+	return c, refusal, nil
 }
 
 // noAnswer is the probable reason why a node closes a connection without an answer.
@@ -120,7 +122,7 @@ func (t *Transport) sendGreeting(nc net.Conn, to Peer, want ident.NodeID) error 
 		return fmt.Errorf("address %q has %d bytes and the proof %d, at most %d are allowed",
 			hello.Address, len(hello.Address), len(hello.Proof), addressMax)
 	}
-	g := greeting{instance: t.instance, hello: hello}
+	g := greeting{instance: t.instance, hello: hello, features: takesPieces}
 	return writeMessage(nc, g.encode())
 }
 
@@ -137,7 +139,7 @@ func (t *Transport) choose(c *conn, refusal error) error {
 	if err := writeMessage(c.nc, t.claim(c.peer.ID, c.instance).encode()); err != nil {
 		return err
 	}
-	theirs, err := readVerdict(c.nc)
+	theirs, err := c.awaitVerdict()
 	if err != nil {
 		return err
 	}
@@ -177,7 +179,7 @@ func (t *Transport) offer(c *conn, refusal error) error {
 	err = writeMessage(c.nc, mine.encode())
 	var theirs verdict
 	if err == nil {
-		theirs, err = readVerdict(c.nc)
+		theirs, err = c.awaitVerdict()
 	}
 	if err == nil {
 		err = c.outcome(mine, theirs, refusal)
@@ -191,6 +193,14 @@ func (t *Transport) offer(c *conn, refusal error) error {
 	}
 	t.confirm(c)
 	return nil
+}
+
+// awaitVerdict reads the answer to the message that this node has just sent. Its delay is the first round trip of the connection.
+func (c *conn) awaitVerdict() (verdict, error) {
+	begun := c.t.now()
+	v, err := readVerdict(c.nc)
+	c.meter.Pinged(c.t.now() - begun)
+	return v, err
 }
 
 // outcome returns the result of the two verdicts for this side, or nil if both sides accept.

@@ -165,7 +165,7 @@ func TestHandshakeByHand(t *testing.T) {
 		t.Fatalf("the verdict is %+v, %v", v, err)
 	}
 	a.next(t, "connected")
-	if err := writeMessage(nc, append(frameOf(kindData, []byte("valid")), frameOf(kindPong+1, nil)...)); err != nil {
+	if err := writeMessage(nc, append(frameOf(kindData, []byte("valid")), frameOf(kindCopyPiece+1, nil)...)); err != nil {
 		t.Fatal(err)
 	}
 	if e := a.next(t, "receive"); string(e.payload) != "valid" {

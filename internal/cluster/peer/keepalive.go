@@ -62,11 +62,16 @@ func (t *Transport) ProbeAll() {
 
 // startProbe sends a ping, unless an unanswered one has an earlier deadline.
 func (c *conn) startProbe(now int64, limit time.Duration) {
-	next := &probe{now, now + int64(limit)}
+	next := &probe{now, now + c.allow(limit)}
 	if p := c.watch.probe.Load(); p == nil || c.waiting.Load() >= p.sent || p.deadline > next.deadline {
 		c.watch.probe.Store(next)
 		c.out.queueKeepalive(kindPing, now)
 	}
+}
+
+// allow adds two round trips to a limit of silence: TCP needs about as long to replace a packet that is lost twice.
+func (c *conn) allow(limit time.Duration) int64 {
+	return int64(limit + 2*min(c.meter.Link(0).RoundTrip, limit))
 }
 
 // sendKeepalives pings the connections and closes the silent ones. This detects nodes that have disappeared without closing
@@ -138,7 +143,7 @@ func (c *conn) tickWatched(now int64, late, tell bool) {
 	}
 	switch {
 	case late:
-	case silent > int64(cfg.Silence):
+	case silent > c.allow(cfg.Silence):
 		c.close(ErrSilent)
 		return
 	case silent > int64(cfg.Silence)/2 && tell && cfg.Late != nil && w.lateAt != waiting:

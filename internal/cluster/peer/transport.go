@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/links"
 )
 
 // Transport connects this node with the other nodes.
@@ -91,14 +92,21 @@ func (t *Transport) Addr() net.Addr { return t.cfg.Listener.Addr() }
 
 // Send queues a copy of payload for a node and never blocks. It returns ErrNoConnection, ErrQueueFull, ErrTooLarge or
 // ErrSelf. Nil does not mean that the payload will arrive.
-func (t *Transport) Send(to ident.NodeID, payload []byte) error { return t.send(to, payload, true) }
+func (t *Transport) Send(to ident.NodeID, payload []byte) error {
+	return t.send(to, links.Short, payload, true)
+}
+
+// SendIn is like Send for any lane.
+func (t *Transport) SendIn(lane links.Lane, to ident.NodeID, payload []byte) error {
+	return t.send(to, lane, payload, true)
+}
 
 // SendBackground is like Send, but causes no pings on the connection to a distant node; see SetDistant.
 func (t *Transport) SendBackground(to ident.NodeID, payload []byte) error {
-	return t.send(to, payload, false)
+	return t.send(to, links.Short, payload, false)
 }
 
-func (t *Transport) send(to ident.NodeID, payload []byte, watch bool) error {
+func (t *Transport) send(to ident.NodeID, lane links.Lane, payload []byte, watch bool) error {
 	if len(payload) > t.cfg.MaxFrame {
 		return ErrTooLarge
 	}
@@ -108,7 +116,12 @@ func (t *Transport) send(to ident.NodeID, payload []byte, watch bool) error {
 		if watch {
 			c.watch.used.Store(true)
 		}
-		err := c.out.add(payload, t.cfg.MaxQueue)
+		var err error
+		if lane == links.Short {
+			err = c.out.add(payload, t.cfg.MaxQueue)
+		} else {
+			err = c.out.addTo(lane, payload, t.cfg.MaxQueue)
+		}
 		if err == ErrQueueFull {
 			c.stats.queueFull.Add(1)
 		}

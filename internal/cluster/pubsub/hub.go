@@ -6,14 +6,18 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/links"
 )
 
-// Patience is how long a client waits for another node at most.
+// Patience is how long a client waits for another node at most, apart from the distance.
 const Patience = time.Second
 
 // Hub is one node's part of the publishing between nodes. The caller passes events to it: the time (At, Tick),
 // connections, decoded frames, subscriptions and messages. After each event it carries out the effects: Send and News.
 type Hub struct {
+	// Links makes the hub wait longer for far nodes. It may be nil.
+	Links *links.Table
+
 	self     ident.NodeID
 	now      time.Duration
 	own      announced
@@ -69,6 +73,9 @@ type Metrics struct {
 func New(self ident.NodeID) *Hub {
 	return &Hub{self: self, own: newAnnounced(), patterns: newPatterns(), questions: map[uint64]*Question{}}
 }
+
+// patience has a round trip for the frames that are under way, one for the next ones, and one for a lost packet.
+func (h *Hub) patience() time.Duration { return h.Links.Wait(Patience, 3) }
 
 // At sets the time of the events that follow, on a monotonic clock.
 func (h *Hub) At(now time.Duration) { h.now = now }
@@ -192,7 +199,7 @@ func (h *Hub) Stop() {
 // Tick does the work that is due. It has to be called a few times within Patience until it returns false, and again
 // after the next event.
 func (h *Hub) Tick() (again bool) {
-	for len(h.waits) > 0 && h.now-h.waits[0].at >= Patience { // the first one has waited longest
+	for len(h.waits) > 0 && h.now-h.waits[0].at >= h.patience() { // the first one has waited longest
 		number := h.waits[0].number
 		for _, p := range slices.Clone(h.peers) {
 			if !p.late && (!p.complete || p.confirmed < number) {
@@ -201,7 +208,7 @@ func (h *Hub) Tick() (again bool) {
 		}
 	}
 	for _, p := range slices.Clone(h.peers) {
-		if !p.connected && h.now-p.since >= Patience {
+		if !p.connected && h.now-p.since >= h.patience() {
 			h.drop(p)
 			continue
 		}

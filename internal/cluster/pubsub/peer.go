@@ -97,7 +97,7 @@ func (h *Hub) giveUp(p *peer) {
 
 // check notices that a node is late, and that frames were lost. It returns false if nothing awaits an answer.
 func (h *Hub) check(p *peer) bool {
-	overdue := p.open.len() > 0 && h.now-p.open.front().at >= Patience || p.queue.len() > 0 && h.now-p.queue.front().at >= Patience
+	overdue := p.open.len() > 0 && h.now-p.open.front().at >= h.patience() || p.queue.len() > 0 && h.now-p.queue.front().at >= h.patience()
 	if overdue && !p.late {
 		h.giveUp(p)
 	}

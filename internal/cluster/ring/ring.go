@@ -23,6 +23,7 @@ type Ring struct {
 	skew  time.Duration // shifts this node's stabilization groups against those of other nodes
 
 	mayRest   bool          // see rest.go
+	roundTrip time.Duration // see SetRoundTrip
 	changedAt time.Duration // of the latest change that ends a rest
 
 	members  []*member // by identifier

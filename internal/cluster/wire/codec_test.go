@@ -5,11 +5,14 @@ import (
 	"encoding/binary"
 	"errors"
 	"runtime"
+	"slices"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/bootstrap"
+	"github.com/quorddb/quord/internal/cluster/links"
 	"github.com/quorddb/quord/internal/cluster/ring"
 	"github.com/quorddb/quord/internal/redis/request"
 	"pgregory.net/rapid"
@@ -49,6 +52,7 @@ func someMessages() []Message {
 		&LogFloor{Tablet: 300, Index: 1 << 40},
 		&Lag{Node: nodeID(1), Tablets: 3, Copies: 1, Tablet: 300, Bytes: 1 << 33, Rate: 1 << 20},
 		&NodeStatus{Version: "v", History: 300, Search: []byte("summary")},
+		&NodeStatus{Version: "v", Links: []Link{{Node: nodeID(1), RoundTrip: 150 * time.Millisecond, Rate: 5000}, {Node: nodeID(2), RoundTrip: time.Microsecond}}},
 		&IndexSurvey{Ticket: 300},
 		&IndexReport{Ticket: 300, Indexes: []byte("indexes")},
 		&Busy{Milliseconds: 1750},
@@ -133,6 +137,7 @@ func TestEveryKindArrives(t *testing.T) {
 		sent = append(sent, m)
 	}
 	sent = append(sent, Raft{Tablet: 1<<32 - 1, Body: []byte("raft")})
+	slices.SortStableFunc(sent, func(a, b any) int { return int(LaneOf(framed(a))) - int(LaneOf(framed(b))) })
 	got, err := apart(framed(sent...))
 	if diff := cmp.Diff(sent, got); err != nil || diff != "" {
 		t.Fatalf("%v: %s", err, diff)
@@ -163,8 +168,8 @@ func TestCutShort(t *testing.T) {
 	for _, m := range someMessages() {
 		frame := framed(m)
 		for n := 1; n < len(frame); n++ {
-			if n == syncedSize {
-				continue // the count at the start of every frame is a complete message
+			if n == syncedSize || LaneOf(frame) != links.Short && n == syncedSize+3 {
+				continue // the count at the start of every frame is a complete message, and so is its lane
 			}
 			if _, err := apart(frame[:n]); !errors.Is(err, ErrDamaged) {
 				t.Errorf("%T: %d of %d bytes: %v", m, n, len(frame), err)
@@ -173,7 +178,7 @@ func TestCutShort(t *testing.T) {
 	}
 	// Kinds that end with a number or have a fixed head must also reject a body that is cut while the frame's length is
 	// right.
-	for _, m := range []Message{&NodeStatus{History: 300}, &DescriptorRequest{}, &SnapshotAck{}, &DescriptorResponse{}, &SnapshotOffer{}, &SnapshotChunk{}, &Request{}, &Response{}} {
+	for _, m := range []Message{&NodeStatus{Links: []Link{{}}}, &DescriptorRequest{}, &SnapshotAck{}, &DescriptorResponse{}, &SnapshotOffer{}, &SnapshotChunk{}, &Request{}, &Response{}} {
 		whole := m.append(nil)
 		cut := append([]byte{byte(m.kind()), byte(len(whole) - 1)}, whole[:len(whole)-1]...)
 		if _, err := apart(cut); !errors.Is(err, ErrDamaged) {

@@ -35,7 +35,8 @@
 //	                    the epoch of its master, PlainClients, PlainSeen, the numbers of its own hints and of copies,
 //	                    those of kept and lost rejected hints; unless the node knows only format 2: Transactions.Independent, its Growth (likewise),
 //	                    and its report of package limits with its length; unless the node knows only format 3: the size of its history,
-//	                    and its summary of package census with its length
+//	                    and its summary of package census with its length; unless the node knows only format 4: the number of its links,
+//	                    and for each the other node (16 bytes), the round trip in microseconds and the rate in kB a second
 //	HintCopy            ticket, then hints (package hints)
 //	HintAck             ticket, 1 byte (1: stored)
 //	HintNotice          number of a hint, the news (1 byte), then a stream (package hint)
@@ -70,6 +71,8 @@
 //	BackupNotice        backup, its state (1 byte), tablet
 //	SyncedWrites        number of synced writes on the sender's disk (8 bytes, big endian): the first message of every
 //	                    frame
+//	Lane                the lane of the frame (1 byte, package links), for the sender's transport: the second message of a frame
+//	                    that is not in the lane Short
 //	ProcessReport       node (16 bytes), then the sender's account of that node's processes (package membership)
 //
 // Frames that begin with a byte of 0x80 or more belong to package pubsub and do not reach this one.

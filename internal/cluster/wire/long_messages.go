@@ -131,7 +131,10 @@ func (l *LongMessages) Tick(now time.Duration) {
 		if t.moved {
 			t.moved, t.movedAt = false, now
 		}
-		t.stalled = now >= t.movedAt+stalledAfter
+		if l.out.Links.To(t.node).Occupied {
+			t.movedAt = now
+		}
+		t.stalled = now >= t.movedAt+l.out.Links.Wait(stalledAfter, 2)
 		return now >= t.movedAt+abandonedAfter
 	}
 	l.sending, l.receiving = slices.DeleteFunc(l.sending, abandoned), slices.DeleteFunc(l.receiving, abandoned)

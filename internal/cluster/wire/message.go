@@ -58,6 +58,7 @@ const (
 	KindLag
 	KindIndexSurvey
 	KindIndexReport
+	KindLane
 )
 
 // Message is a message from one node to another.
@@ -209,6 +210,11 @@ type NodeStatus struct {
 	History uint64
 	// Search is the node's summary of package census. It is empty while the node has no shard of an index.
 	Search []byte
+
+	// Nodes of format 4 do not send these fields.
+
+	// Links holds the node's links to close members, the longest first.
+	Links []Link
 }
 
 // Collection describes a list, hash, set, sorted set or stream.
@@ -428,7 +434,8 @@ func (m *NodeStatus) append(b []byte) []byte {
 	b = m.Failover.append(m.Transactions.append(b))
 	b = m.Rejected.append(m.Hints.append(binary.AppendUvarint(binary.AppendUvarint(b, m.PlainClients), m.PlainSeen)))
 	b = m.Growth.append(binary.AppendUvarint(b, m.Transactions.Independent))
-	return codec.AppendBlob(binary.AppendUvarint(codec.AppendBlob(b, m.Limits), m.History), m.Search)
+	b = codec.AppendBlob(binary.AppendUvarint(codec.AppendBlob(b, m.Limits), m.History), m.Search)
+	return appendLinks(b, m.Links)
 }
 
 func (m *Registry) append(b []byte) []byte { return append(b, m.Encoded...) }
@@ -625,6 +632,9 @@ func decode(kind Kind, body []byte) (any, error) {
 		}
 		if len(r.Rest()) > 0 {
 			p.History, p.Search = r.Uvarint(), append([]byte(nil), r.Blob()...)
+		}
+		if len(r.Rest()) > 0 {
+			p.Links = decodeLinks(&r)
 		}
 		m = p
 	case KindRegistryRequest:

@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/codec"
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/links"
 )
 
 // FrameSize is the size at which an outbox begins another frame for the same node. A frame exceeds it by at most one
@@ -22,6 +23,9 @@ type Outbox struct {
 	Closed bool
 	// Long carries the messages that do not fit into a frame.
 	Long LongMessages
+	// Links and IsAppend, which looks at a Raft message, keep the appends of a tablet in order. Both may be nil.
+	Links    *links.Table
+	IsAppend func(encoded []byte) bool
 
 	boxes map[ident.NodeID]*box
 	order []*box // the boxes that hold messages
@@ -30,7 +34,9 @@ type Outbox struct {
 
 // The parts of a box.
 const (
-	earlyPart   = iota
+	earlyPart = iota // the parts of early messages have the numbers of their lanes
+	longPart
+	copyPart
 	syncingPart // the late messages from before BeginSync
 	latePart
 	partsOfBox
@@ -40,12 +46,16 @@ type box struct {
 	to    ident.NodeID
 	parts [partsOfBox]part
 	used  bool
+	// longAppends holds the tablets whose appends may wait in the lane links.Long.
+	longAppends map[uint32]bool
 }
 
 type part struct {
 	full [][]byte
 	open []byte
 }
+
+func (p *part) empty() bool { return len(p.open)+len(p.full) == 0 }
 
 // NewOutbox returns an empty outbox.
 func NewOutbox() *Outbox {
@@ -56,7 +66,7 @@ func NewOutbox() *Outbox {
 
 // Add appends a message for a node.
 func (o *Outbox) Add(to ident.NodeID, late bool, m Message) {
-	p := o.part(to, late)
+	p := o.part(o.box(to), late, laneFor(m))
 	start := len(p.open)
 	p.open = append(p.open, byte(m.kind()))
 	// The length of the body is not known yet, so it gets a fixed width and is filled in below.
@@ -74,14 +84,15 @@ const messageHead = 6
 
 // Raft appends an encoded Raft message of a tablet.
 func (o *Outbox) Raft(to ident.NodeID, tablet uint32, late bool, encoded []byte) {
-	p := o.part(to, late)
+	b := o.box(to)
+	p := o.part(b, late, o.raftLane(b, tablet, encoded))
 	p.open = append(codec.GrowBuffer(p.open, 1+2*binary.MaxVarintLen64+len(encoded)), byte(KindRaft))
 	p.open = binary.AppendUvarint(p.open, uint64(len(encoded)+uvarintLen(uint64(tablet))))
 	p.open = binary.AppendUvarint(p.open, uint64(tablet))
 	p.open = append(p.open, encoded...)
 }
 
-func (o *Outbox) part(to ident.NodeID, late bool) *part {
+func (o *Outbox) box(to ident.NodeID) *box {
 	b := o.boxes[to]
 	if b == nil {
 		b = &box{to: to}
@@ -91,7 +102,12 @@ func (o *Outbox) part(to ident.NodeID, late bool) *part {
 		b.used = true
 		o.order = append(o.order, b)
 	}
-	p := &b.parts[earlyPart]
+	return b
+}
+
+// part returns the part for the next message. Late messages are all in the lane links.Short.
+func (o *Outbox) part(b *box, late bool, lane links.Lane) *part {
+	p := &b.parts[lane]
 	if late && o.ended {
 		p = &b.parts[syncingPart]
 	} else if late {
@@ -103,6 +119,9 @@ func (o *Outbox) part(to ident.NodeID, late bool) *part {
 	}
 	if len(p.open) == 0 {
 		p.open = append(p.open, byte(KindSyncedWrites), 8, 0, 0, 0, 0, 0, 0, 0, 0) // flush fills in the number
+		if !late && lane != links.Short {
+			p.open = append(p.open, byte(KindLane), 1, byte(lane))
+		}
 	}
 	return p
 }
@@ -111,7 +130,11 @@ func (o *Outbox) part(to ident.NodeID, late bool) *part {
 func (o *Outbox) Pending() bool { return len(o.order) > 0 }
 
 // BeforeSync calls send with each early frame and removes these frames. send must not keep the frame.
-func (o *Outbox) BeforeSync(send func(to ident.NodeID, frame []byte)) { o.flush(earlyPart, send) }
+func (o *Outbox) BeforeSync(send func(to ident.NodeID, frame []byte)) {
+	for which := earlyPart; which <= copyPart; which++ {
+		o.flush(which, send)
+	}
+}
 
 // BeginSync reports that an fsync of all writes so far begins. Later messages wait for the next one. EndSync must follow before the next call.
 func (o *Outbox) BeginSync() {
@@ -134,7 +157,7 @@ func (o *Outbox) EndSync(add func(), send func(to ident.NodeID, frame []byte)) {
 	o.ended = false
 	o.flush(syncingPart, send)
 	for _, b := range o.order {
-		b.used = len(b.parts[earlyPart].open) > 0 || len(b.parts[latePart].open) > 0 || len(b.parts[earlyPart].full)+len(b.parts[latePart].full) > 0
+		b.used = slices.ContainsFunc(b.parts[:], func(p part) bool { return !p.empty() })
 	}
 	kept := o.order[:0]
 	for _, b := range o.order {
@@ -152,6 +175,9 @@ func (o *Outbox) flush(which int, send func(to ident.NodeID, frame []byte)) {
 	}
 	for _, b := range o.order {
 		p := &b.parts[which]
+		if p.empty() {
+			continue
+		}
 		for _, f := range p.full {
 			binary.BigEndian.PutUint64(f[2:], o.SyncedWrites)
 			send(b.to, f)

@@ -10,7 +10,7 @@ import (
 // counts from now on. A leader that was silent for too long before that time gains nothing: it may not lead any more.
 func (g *Group) NodeBusy(now time.Duration, node ident.NodeID, lasted time.Duration) {
 	e := &g.elect
-	if leader, known := g.Leader(); known && leader == node && now-lasted < max(e.lastHeard, g.quiesce.wokeAt)+g.cfg.Timing.Silence {
+	if leader, known := g.Leader(); known && leader == node && now-lasted < max(e.lastHeard, g.quiesce.wokeAt)+g.silence() {
 		e.leaderBusy = now
 	}
 }

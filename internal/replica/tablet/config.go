@@ -5,13 +5,14 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/links"
 	"github.com/quorddb/quord/internal/redis/eviction"
 	"github.com/quorddb/quord/internal/redis/pages"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
-// Config is the configuration of a replica. All fields but Lookups, Sharing, Accesses, Pages, Long, Changed, Flushed, Events, Readers, Fetcher and Timing are required.
+// Config is the configuration of a replica. All fields but Lookups, Sharing, Accesses, Pages, Long, Changed, Flushed, Events, Readers, Fetcher, Links and Timing are required.
 type Config struct {
 	Tablet uint32
 	Node   ident.NodeID
@@ -52,7 +53,9 @@ type Config struct {
 	DiskLow func() bool
 	// Fetcher reads cold keys before they are needed; it may be nil.
 	Fetcher Fetcher
-	Timing  Timing
+	// Links makes the replica wait longer for far nodes; it may be nil.
+	Links  *links.Table
+	Timing Timing
 }
 
 func (c *Config) newApplier(s *statemachine.State) *statemachine.Applier {
@@ -61,7 +64,8 @@ func (c *Config) newApplier(s *statemachine.State) *statemachine.Applier {
 	return a
 }
 
-// Timing holds the timeouts and intervals of a group. A zero field means its default.
+// Timing holds the timeouts and intervals of a group. A zero field means its default. Silence and Stagger grow with
+// the round trips between the nodes.
 type Timing struct {
 	// Heartbeat is the interval between a leader's heartbeats. They carry the commit index to followers and reveal
 	// lost messages. Lost connections, not missing heartbeats, reveal a dead node. Default 500ms.

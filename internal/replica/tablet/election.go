@@ -21,6 +21,8 @@ type election struct {
 	campaignAt  time.Duration // 0: no campaign is scheduled
 	campaigns   int           // campaigns since this replica last knew a leader
 	heartbeatAt time.Duration // when a leader sends its next heartbeat
+	// votedUntil is until when the first append of the candidate that got this replica's vote may be under way.
+	votedUntil time.Duration
 	// yieldUntil is until when this replica lets the candidate yieldTo, which has a better rank, campaign alone.
 	yieldUntil time.Duration
 	yieldTo    uint64
@@ -41,7 +43,7 @@ const maxDoublings = 4
 func (e *election) timeout(g *Group) time.Duration {
 	t := &g.cfg.Timing
 	doublings := min(max(e.campaigns-1, 0), maxDoublings)
-	d := t.Lease << doublings
+	d := g.cfg.Links.Wait(t.Lease<<doublings, 3) // for the pre-votes, the votes and the first append
 	if doublings == 0 {
 		return d + g.jitter(t.Stagger)
 	}
@@ -122,10 +124,10 @@ func (g *Group) Tick(now time.Duration, rank int, live func(ident.NodeID) bool) 
 	if !g.canCampaign() {
 		// A replica without a vote cannot campaign, but it must forget a silent leader: that leader may have removed
 		// it.
-		if g.leader != 0 && !g.quiesce.on && now >= max(g.silentSince(), e.started)+t.Silence {
+		if g.leader != 0 && !g.quiesce.on && now >= max(g.silentSince(), e.started)+g.silence() {
 			g.forgetLeader()
 		}
-		return now + t.Silence
+		return now + g.silence()
 	}
 	if e.campaignAt == 0 {
 		alone := len(g.head.descriptor.Voters()) == 1
@@ -136,11 +138,11 @@ func (g *Group) Tick(now time.Duration, rank int, live func(ident.NodeID) bool) 
 			e.schedule(g, now, rank)
 		case g.quiesce.on:
 			return Never
-		case now >= g.silentSince()+t.Silence:
+		case now >= g.silentSince()+g.silence():
 			g.forgetLeader()
 			e.schedule(g, now, rank)
 		default:
-			return g.silentSince() + t.Silence
+			return g.silentSince() + g.silence()
 		}
 	}
 	if now < e.campaignAt {
@@ -154,18 +156,18 @@ func (g *Group) Tick(now time.Duration, rank int, live func(ident.NodeID) bool) 
 		// Schedule the next attempt in case no candidate wins. Replicas further down the line of succession wait
 		// longer.
 		e.campaigns++
-		e.campaignAt = now + e.timeout(g) + time.Duration(rank)*t.Stagger
+		e.campaignAt = now + e.timeout(g) + time.Duration(rank)*g.stagger()
 	}
 	return max(e.campaignAt, now+t.Stagger)
 }
 
 // schedule sets the time of the next campaign. It is not before the end of any lease that may depend on this replica.
 func (e *election) schedule(g *Group, now time.Duration, rank int) {
-	at := max(now, e.started+g.cfg.Timing.Lease)
+	at := max(now, e.started+g.cfg.Timing.Lease, e.votedUntil)
 	if e.everHeard {
 		at = max(at, e.lastHeard+g.cfg.Timing.Lease)
 	}
-	e.campaignAt = at + time.Duration(rank)*g.cfg.Timing.Stagger + g.jitter(g.cfg.Timing.Stagger/2)
+	e.campaignAt = at + time.Duration(rank)*g.stagger() + g.jitter(g.cfg.Timing.Stagger/2)
 }
 
 func (g *Group) jitter(d time.Duration) time.Duration {
@@ -237,6 +239,9 @@ func (g *Group) updateLeadership(now time.Duration, rd *raft.Ready) {
 		}
 		g.lease.reset()
 		g.term = hs.GetTerm()
+		if hs.GetVote() != 0 && hs.GetVote() != g.replica {
+			g.elect.votedUntil = now + g.cfg.Links.Wait(0, 2)
+		}
 		if hs.GetVote() != 0 && g.elect.campaignAt != 0 {
 			// Gives the candidate that got its vote time to win.
 			g.elect.campaignAt = max(g.elect.campaignAt, now+g.elect.timeout(g))
@@ -258,7 +263,7 @@ func (g *Group) updateLeadership(now time.Duration, rd *raft.Ready) {
 	}
 	switch {
 	case leading && !g.leading:
-		g.compare = comparison{}
+		g.compare, g.earlier = comparison{}, earlierCommit{g.log.hard.Commit, g.log.hard.Commit, now}
 		g.clock.lead(g.head.state.Time, now)
 		g.applier.Expiries().Forget()
 		g.elect.campaignAt, g.elect.campaigns = 0, 0

@@ -56,6 +56,7 @@ type Group struct {
 	// Membership.
 	plan     plan
 	handover handover
+	earlier  earlierCommit
 	removed  bool                    // the descriptor no longer contains this replica
 	unlisted map[uint64]ident.NodeID // senders that are not in the descriptor
 

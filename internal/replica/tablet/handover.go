@@ -41,7 +41,7 @@ const (
 func (g *Group) startHandover(now time.Duration, replica uint64) {
 	g.stopHandover()
 	h := &g.handover
-	h.to, h.since, h.until = replica, now, now+answerWithin
+	h.to, h.since, h.until = replica, now, now+g.cfg.Links.Wait(answerWithin, 2)
 	g.touch(now)
 	g.recordTime(now)
 	g.elect.heartbeatAt = now
@@ -68,7 +68,7 @@ func (g *Group) transferTo(now time.Duration, replica uint64) {
 	if h.to == replica {
 		took = now - h.since
 	}
-	h.to, h.begun, h.until = replica, true, now+max(leadWithin, 3*took)
+	h.to, h.begun, h.until = replica, true, now+max(g.cfg.Links.Wait(leadWithin, 3), 3*took)
 	g.revokeLease()
 	g.touch(now)
 	g.proposeAll()

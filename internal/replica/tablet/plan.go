@@ -85,7 +85,7 @@ func (g *Group) Plan(now time.Duration, targets []ident.NodeID, live, able func(
 	if d.HasFormer() {
 		return InProgress, "removed replicas are about to be dismissed"
 	}
-	if g.plan.epoch > d.Epoch && now < g.plan.at+changeTimeout {
+	if g.plan.epoch > d.Epoch && now < g.plan.at+g.cfg.Links.Wait(changeTimeout, 2) {
 		return InProgress, "a change of the replicas is proposed"
 	}
 	g.plan.epoch, g.plan.at = 0, now // the last proposal was applied, or has timed out
@@ -278,7 +278,7 @@ func (g *Group) caughtUp(id uint64) bool { return g.follows(id, caughtUp) }
 // follows reports whether a replica receives the log, and lacks at most so many entries.
 func (g *Group) follows(id, entries uint64) bool {
 	ok := false
-	commit := g.log.hard.Commit
+	commit := g.expectedIndex()
 	g.raft.WithProgress(func(at uint64, _ raft.ProgressType, pr progress) {
 		if at == id {
 			ok = pr.State == tracker.StateReplicate && pr.Match+entries >= commit

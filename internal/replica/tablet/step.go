@@ -58,6 +58,7 @@ func (g *Group) Step(now time.Duration, from ident.NodeID, encoded []byte) error
 				g.notices.heard(m.GetFrom(), m.ext.readers)
 			}
 			g.lease.heardResponse(m.GetFrom(), m.ext.sent, now)
+			g.earlier.note(g, now)
 		}
 	}
 	if m.GetType() == pb.MsgApp {

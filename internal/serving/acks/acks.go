@@ -34,7 +34,7 @@ const (
 // Writes counts the held writes of all tablets.
 type Writes struct {
 	serving.Passive
-	timeout time.Duration // how long replies wait
+	longest time.Duration // that replies wait
 	node    *serving.Host
 
 	tablets       []*Tablet // those with held writes
@@ -45,7 +45,7 @@ type Writes struct {
 
 // New returns a Writes that holds no write. Replies wait for half of requestTimeout at most.
 func New(node *serving.Host, requestTimeout time.Duration) Writes {
-	return Writes{node: node, timeout: min(copiesTimeout, requestTimeout/2)}
+	return Writes{node: node, longest: requestTimeout / 2}
 }
 
 // Len returns the number of writes whose replies wait.
@@ -128,7 +128,7 @@ func (c *Writes) hold(w heldWrite) {
 		w.fallShort()
 		return
 	}
-	w.until = c.node.Now + c.timeout
+	w.until = c.node.Now + min(c.node.Links.Wait(copiesTimeout, 2), c.longest)
 	if len(p.queues) == 0 {
 		c.tablets = append(c.tablets, p)
 	}

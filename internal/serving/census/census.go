@@ -56,7 +56,7 @@ func (c *Census) Take(done func(Result)) {
 		return
 	}
 	c.ticket++
-	c.until, c.waiting, c.sums = c.node.Now+Patience, map[ident.NodeID]bool{}, sums{}
+	c.until, c.waiting, c.sums = c.node.Now+c.node.Links.Wait(Patience, 2), map[ident.NodeID]bool{}, sums{}
 	c.sums.add(c.report().Indexes)
 	for _, id := range c.node.Members.Others() {
 		c.waiting[id] = true

@@ -127,7 +127,7 @@ func (b *batch) await(r *request.Request, bytes int, then func(*call)) {
 			then(k)
 		}
 	})
-	k.limit, k.at = b.c.silence.limit(bytes+tabletBytes*len(b.data.parts)+b.data.bytes/fetchedShare), len(b.calls)
+	k.limit, k.at = b.c.silence.limit(b.c.node.Links, bytes+tabletBytes*len(b.data.parts)+b.data.bytes/fetchedShare), len(b.calls)
 	b.calls = append(b.calls, k)
 }
 
@@ -292,7 +292,12 @@ func (b *batch) tick() {
 	}
 	silent := false
 	for _, k := range b.calls {
-		if c.node.Now >= k.sent+k.limit {
+		if c.node.Now < k.sent+k.limit {
+			continue
+		}
+		if leader, _ := c.node.Router.Leader(k.tablet); c.node.Links.To(leader).Occupied {
+			k.sent = c.node.Now // the request or its answer is a long message, or waits for one
+		} else {
 			c.silence.note(k.tablet)
 			silent = true
 		}

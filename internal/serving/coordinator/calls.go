@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorddb/quord/internal/cluster/links"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/txn"
 )
@@ -76,6 +77,8 @@ const (
 	// A tablet is silent after ten times the usual delay, within these bounds, and more for a long request.
 	leastSilence = 100 * time.Millisecond
 	mostSilence  = 400 * time.Millisecond
+	// callTrips is the number of round trips that are added. A call may first ask a former leader, and wait for the last batch's Finish.
+	callTrips = 5
 	// slowBytes is the least number of bytes per second at which a tablet is expected to take a request.
 	slowBytes = 4 << 20
 	// maxPatience is how often the limit doubles while no batch is committed.
@@ -91,8 +94,8 @@ type silence struct {
 }
 
 // limit returns how long a tablet may take for a request of a size.
-func (s *silence) limit(bytes int) time.Duration {
-	return min(max(10*s.usual, leastSilence), mostSilence)<<s.patience + time.Duration(bytes)*time.Second/slowBytes
+func (s *silence) limit(distances *links.Table, bytes int) time.Duration {
+	return distances.Wait(min(max(10*s.usual, leastSilence), mostSilence), callTrips)<<s.patience + time.Duration(bytes)*time.Second/slowBytes
 }
 
 // heard notes a tablet's answer.

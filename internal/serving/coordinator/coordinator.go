@@ -25,6 +25,8 @@ const (
 	// answer and has to call the outcome uncertain. Behind batches that are committed it keeps its place for maxQueued.
 	maxWait   = 800 * time.Millisecond
 	maxQueued = 3 * time.Second
+	// batchTrips is the number of round trips by which both grow: those of a batch with several fetches.
+	batchTrips = 8
 	// retryAfter is the pause before a batch that has failed twice in a row is repeated.
 	retryAfter = 5 * time.Millisecond
 	// cacheFor is how long the cache outlives the latest commit. After the recovery of a tablet, versions can be used a second time.
@@ -214,7 +216,8 @@ func (c *Coordinator) Step() {
 	c.work = false
 	c.handleEnded()
 	c.checkLeadership()
-	for len(c.queue) > 0 && c.node.Now >= min(max(c.queue[0].since, c.committedAt)+maxWait, c.queue[0].since+maxQueued) {
+	distance := c.node.Links.Wait(0, batchTrips)
+	for len(c.queue) > 0 && c.node.Now >= min(max(c.queue[0].since, c.committedAt)+maxWait, c.queue[0].since+maxQueued)+distance {
 		c.refuse(c.pop(), request.CoordinatorBehind)
 	}
 	if c.batch != nil || len(c.queue) == 0 || !c.group.Serving() || c.node.Now < max(c.retry.at, c.pausedUntil) {

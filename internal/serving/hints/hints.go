@@ -124,7 +124,7 @@ func New(cfg Config, node *serving.Host, host Host, store kv.Salvager) (*Hints, 
 	h := &Hints{
 		cfg: cfg, node: node, host: host, ticket: serving.FirstTicket(node.Boot), slots: slot.Uniform(1), stepAt: tablet.Never,
 		avoid: map[ident.NodeID]time.Duration{}, keys: map[keyName]*keyHints{}, received: map[ident.NodeID]received{},
-		stream: stream{name: hint.Stream{Origin: node.Self, Boot: node.Boot, Serial: cfg.Serial}}, asking: serving.Calls[*job]{Timeout: previewTimeout},
+		stream: stream{name: hint.Stream{Origin: node.Self, Boot: node.Boot, Serial: cfg.Serial}}, asking: serving.Calls[*job]{Timeout: previewTimeout, Links: node.Links},
 	}
 	return h, h.load(store)
 }

@@ -107,11 +107,11 @@ func (h *Hints) stepStream() {
 	}
 	switch {
 	case len(s.sent) == 0:
-	case h.node.Now >= s.sent[0].at+copyTimeout:
+	case h.node.Now >= s.sent[0].at+h.node.Links.Wait(copyTimeout, 2):
 		h.avoid[s.holder] = h.node.Now + avoidFor
 		h.closeStream()
 	default:
-		h.wake(s.sent[0].at + copyTimeout)
+		h.wake(s.sent[0].at + h.node.Links.Wait(copyTimeout, 2))
 	}
 }
 

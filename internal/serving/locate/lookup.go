@@ -70,12 +70,13 @@ func (c *Locator) Lookup(database uint8, key []byte, mode ring.Mode, done func(a
 	}
 	s := c.node.Slots().Layout().Slot(database, key)
 	t := c.node.Slots().Tablet(s)
-	ticket, ok := c.node.Members.Lookup(placement.Point(t), mode, lookupTimeout)
+	timeout := c.node.Links.Wait(lookupTimeout, 8)
+	ticket, ok := c.node.Members.Lookup(placement.Point(t), mode, timeout)
 	if !ok {
 		done(admin.Lookup{}, serving.ErrNoRing)
 		return
 	}
-	c.traces[ticket] = &trace{key: key, read: c.policies().Level(database, key), slot: s, mode: mode, done: done, deadline: c.node.Now + lookupTimeout, leaderBy: c.node.Now + leaderTimeout}
+	c.traces[ticket] = &trace{key: key, read: c.policies().Level(database, key), slot: s, mode: mode, done: done, deadline: c.node.Now + timeout, leaderBy: c.node.Now + c.node.Links.Wait(leaderTimeout, 4)}
 	c.askReplicas(c.traces[ticket], t)
 }
 

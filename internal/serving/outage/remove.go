@@ -102,7 +102,7 @@ func (r *removal) decide(p *survey.Summary) {
 }
 
 // late reports whether the removal must not be retried any more.
-func (r *removal) late() bool { return r.c.Node.Now >= r.began+removalTimeout }
+func (r *removal) late() bool { return r.c.Node.Now >= r.began+r.c.Node.Links.Wait(removalTimeout, 6) }
 
 // changed handles the registry's answer. If the registry has changed since the survey, the survey is repeated.
 func (r *removal) changed(err error, said string) {

@@ -40,7 +40,7 @@ func (p *Participant) decide(t *tabletState) {
 			}
 		}
 	}
-	if d.call == nil && t.locks != nil && p.node.Now >= max(t.lockedAt+askAfter, d.again) {
+	if d.call == nil && t.locks != nil && p.node.Now >= max(t.lockedAt+p.askAfter(), d.again) {
 		d.call = &call{all: p, batch: t.locks.Batch}
 		p.submit(d.call, txn.NewRequest(0, txn.DecisionCommand, txn.Question{Batch: t.locks.Batch, Tablet: id}.Append(nil), d.call))
 	}

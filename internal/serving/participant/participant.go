@@ -25,6 +25,8 @@ import (
 )
 
 const (
+	// These times are for nodes without distance; see Participant.reserveFor and the like.
+	//
 	// ReserveFor is how long a reservation lasts after its latest fetch.
 	ReserveFor = 250 * time.Millisecond
 	// askAfter is the age of locks at which the leader asks for the decision.
@@ -36,6 +38,12 @@ const (
 	maxHeld      = 1 << 14
 	maxHeldBytes = 64 << 20
 )
+
+// A batch locks the keys of a tablet for up to four round trips: for the rest of the slowest Prepare, the decision and the Finish. A write
+// may have waited for the reservation before.
+func (p *Participant) reserveFor() time.Duration { return p.node.Links.Wait(ReserveFor, 3) }
+func (p *Participant) askAfter() time.Duration   { return p.node.Links.Wait(askAfter, 5) }
+func (p *Participant) maxWait() time.Duration    { return p.node.Links.Wait(maxWait, 7) }
 
 // Host is the node that leads the tablets.
 type Host interface {
@@ -186,7 +194,7 @@ func (p *Participant) step(t *tabletState) bool {
 	if t.reservation.kind != txn.Release && p.node.Now >= t.reservation.until {
 		t.release(t.reservation.batch)
 	}
-	if t.locks != nil && !t.overdue && p.node.Now >= t.lockedAt+maxWait {
+	if t.locks != nil && !t.overdue && p.node.Now >= t.lockedAt+p.maxWait() {
 		t.overdue, t.released = true, true
 		g.RefuseLockedReads()
 	}
@@ -221,7 +229,7 @@ func (p *Participant) stepFetch(t *tabletState, f *fetch) bool {
 	late := f.Batch.Serial <= g.Finished() || t.locks != nil && t.locks.Batch == f.Batch || t.reservation.follows(f.Batch)
 	switch {
 	case g.Serving() && (late || f.Reserve == txn.Release):
-	case p.node.Now >= f.since+maxWait || t.overdue:
+	case p.node.Now >= f.since+p.maxWait() || t.overdue:
 		f.waiter.Ended(request.Locked, nil)
 		return true
 	case !g.Serving() || t.locks != nil:
@@ -231,7 +239,7 @@ func (p *Participant) stepFetch(t *tabletState, f *fetch) bool {
 			t.release(t.reservation.batch)
 			p.releaseWrites(t)
 		}
-		t.reserve(&f.Fetch, p.node.Now+ReserveFor)
+		t.reserve(&f.Fetch, p.node.Now+p.reserveFor())
 		f.reserved, f.after = true, g.LastIndex()
 	}
 	if g.Applied() < f.after {
@@ -265,7 +273,7 @@ func (p *Participant) answer(t *tabletState, f *fetch) {
 	switch {
 	case err == nil:
 		if f.reserved && t.reservation.batch == f.Batch {
-			t.reservation.until = p.node.Now + ReserveFor
+			t.reservation.until = p.node.Now + p.reserveFor()
 		}
 		a.Room = p.host.Room(g.Tablet())
 		f.waiter.Ended(request.Done, [][]byte{a.Append(nil)})

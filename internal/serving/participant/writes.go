@@ -75,7 +75,7 @@ func (p *Participant) keep(g *tablet.Group, r *tablet.Request) *heldWrite {
 
 // hold lets a write wait, or returns request.Locked.
 func (p *Participant) hold(t *tabletState, w *heldWrite) request.Outcome {
-	if t.overdue || p.node.Now >= w.Held.Since+maxWait || len(t.writes) >= maxHeld || t.heldBytes >= maxHeldBytes {
+	if t.overdue || p.node.Now >= w.Held.Since+p.maxWait() || len(t.writes) >= maxHeld || t.heldBytes >= maxHeldBytes {
 		return request.Locked
 	}
 	t.writes = append(t.writes, w)
@@ -96,7 +96,7 @@ func (w *heldWrite) Ended(o request.Outcome, replies [][]byte) {
 
 // releaseWrites tries the writes again after a change of the reservation or the locks, or when the first one has waited for too long.
 func (p *Participant) releaseWrites(t *tabletState) {
-	if !t.released && (len(t.writes) == 0 || p.node.Now < t.writes[0].Held.Since+maxWait) {
+	if !t.released && (len(t.writes) == 0 || p.node.Now < t.writes[0].Held.Since+p.maxWait()) {
 		return
 	}
 	id, writes := t.group.Tablet(), t.writes

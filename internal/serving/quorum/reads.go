@@ -373,7 +373,7 @@ func (c *Reads) Tick() {
 			continue
 		}
 		switch age := c.node.Now - q.begun; {
-		case age >= quorumReadTimeout:
+		case age >= c.node.Links.Wait(quorumReadTimeout, 4):
 			q.expire()
 			continue
 		case age >= askMoreAfter && q.executing.IsZero() && q.group() != nil:

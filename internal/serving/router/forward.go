@@ -22,13 +22,13 @@ type forwardedRequest struct {
 	from   ident.NodeID  // the node that asked for it
 	fromID uint64        // request id between the asking node and this one
 	to     ident.NodeID  // the leader
-	at     time.Duration // when it was forwarded
+	until  time.Duration // when the asking node tries another way
 }
 
 // forwardTable holds the forwarded requests.
 type forwardTable struct {
 	pending map[uint64]*forwardedRequest
-	order   []*forwardedRequest // by time, since all have the same timeout; answered ones are removed later
+	order   []*forwardedRequest // the oldest first; answered ones are removed later
 }
 
 // isPending reports whether a forwarded request is still unanswered.
@@ -72,7 +72,7 @@ func (r *Router) Redirect(from, asker ident.NodeID, m *wire.Request) {
 // forward forwards a request to the leader, or refuses it if there are too many.
 func (r *Router) forward(from ident.NodeID, m *wire.Request, leader ident.NodeID) {
 	r.nextID++
-	f := &forwardedRequest{id: r.nextID, from: from, fromID: m.ID, to: leader, at: r.now}
+	f := &forwardedRequest{id: r.nextID, from: from, fromID: m.ID, to: leader, until: r.now + r.attemptTimeout(m.Known.Coordinated, len(m.Commands))}
 	if !r.forwarded.add(f) {
 		r.out.Add(from, false, wire.Refusal(m.ID, request.QueueFull))
 		return
@@ -123,8 +123,12 @@ func (r *Router) returnResponse(from ident.NodeID, m *wire.Response) bool {
 // tickForwarded drops forwarded requests after attemptTimeout, when the asking node tries another way.
 func (r *Router) tickForwarded() {
 	f := &r.forwarded
-	for len(f.order) > 0 && (!f.isPending(f.order[0]) || r.now > f.order[0].at+attemptTimeout) {
-		delete(f.pending, f.order[0].id)
+	for len(f.order) > 0 {
+		first := f.order[0]
+		if f.isPending(first) && (r.now <= first.until || r.cfg.Links.To(first.to).Occupied) {
+			return
+		}
+		delete(f.pending, first.id)
 		f.order = f.order[1:]
 	}
 }

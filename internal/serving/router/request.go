@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/links"
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
@@ -15,10 +16,12 @@ const (
 	// maxRequest bounds the encoded commands of one request, in bytes. They have to fit into a frame with room to
 	// spare.
 	maxRequest = 48 << 20
-	// attemptTimeout is how long one node may take to answer before another one is asked.
-	attemptTimeout = time.Second
-	firstBackoff   = 5 * time.Millisecond  // the first pause; doubles with each attempt
-	lastBackoff    = 80 * time.Millisecond // the longest pause
+	// attemptTimeout is how long one node may take to answer before another one is asked. It grows by attemptTrips round trips, in
+	// which a leader refuses a write that waits for locks. The coordinator needs coordinatedTrips for the batch before and the request's own.
+	attemptTimeout                 = time.Second
+	attemptTrips, coordinatedTrips = 8, 12
+	firstBackoff                   = 5 * time.Millisecond  // the first pause; doubles with each attempt
+	lastBackoff                    = 80 * time.Millisecond // the longest pause
 )
 
 // state is the state of a request under way. The package comment has a table.
@@ -163,12 +166,21 @@ func (r *Router) send(q *pendingRequest, to ident.NodeID) {
 	q.state, q.asked = remote, to
 	q.attempt++
 	r.sent++
-	q.timeouts.attempts.push(timeout{request: q, attempt: q.attempt, at: r.now + attemptTimeout + q.patience})
+	q.timeouts.attempts.push(timeout{request: q, attempt: q.attempt, at: r.now + r.attemptTimeout(q.req.Coordinated, len(q.encoded)) + q.patience})
 	id := r.requestID(q)
 	r.out.Add(to, false, &wire.Request{
 		ID: q.id, Tablet: q.route.tablet, Known: q.req.Known(), Write: q.req.Write, Forward: q.forward, Copies: q.req.Copies, Yields: q.yields(),
 		Boot: id.Boot, Number: id.Number, Low: id.Low, Quorum: q.quorum, Replicas: q.req.Level.Replicas, Commands: q.encoded,
 	})
+}
+
+// attemptTimeout returns how long another node may take to answer a request of a size. A write crosses two links.
+func (r *Router) attemptTimeout(coordinated bool, bytes int) time.Duration {
+	trips := attemptTrips
+	if coordinated {
+		trips = coordinatedTrips
+	}
+	return r.cfg.Links.Wait(attemptTimeout, trips) + 2*links.Crossing(bytes)
 }
 
 // requestID identifies a write by its node, process and sequence number, so that the tablet executes it only once.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/cluster/links"
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
@@ -77,6 +78,8 @@ type Config struct {
 	Timeout time.Duration
 	// Delays reports whether leaders refuse a write until they have evicted keys of its keyspace. It may be nil.
 	Delays func([]request.Command) bool
+	// Links makes attempts wait longer for far nodes and for long messages. It may be nil.
+	Links *links.Table
 }
 
 // MaxPending bounds the requests of this node's clients that are under way.
@@ -195,7 +198,12 @@ func (r *Router) Tick() {
 		t.attempts.compact(len(r.pending))
 		r.expire(t)
 		for w, ok := t.attempts.due(r.now); ok; w, ok = t.attempts.due(r.now) {
-			if q := w.request; q.state == remote && q.attempt == w.attempt {
+			switch q := w.request; {
+			case q.state != remote || q.attempt != w.attempt:
+			case r.cfg.Links.To(q.asked).Occupied: // the request or its answer may be that long message
+				w.at = r.now + r.attemptTimeout(q.req.Coordinated, 0)
+				t.attempts.push(w)
+			default:
 				q.maybeExecuted, q.leaderless = true, false
 				q.route.drop(q.asked)
 				r.retryLater(q)

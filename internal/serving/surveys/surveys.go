@@ -72,7 +72,7 @@ func (c *Surveys) Start(at time.Duration, done func(*survey.Summary)) error {
 
 // beginSurvey asks all connected members for their reports.
 func (c *Surveys) beginSurvey(s *openSurvey) {
-	s.summary, s.at, s.startRevision = survey.New(c.node.Slots(), serving.System), c.node.Now+surveyTimeout, c.node.Members.Registry().Revision()
+	s.summary, s.at, s.startRevision = survey.New(c.node.Slots(), serving.System), c.node.Now+c.node.Links.Wait(surveyTimeout, 2), c.node.Members.Registry().Revision()
 	if s.repeatUntil == 0 {
 		s.repeatUntil = s.at
 	}

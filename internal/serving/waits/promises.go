@@ -79,7 +79,7 @@ func (w *Waits) promise(t uint32, condition *request.Command, cl claim) {
 	if queue.promises == nil {
 		queue.promises = map[string][]promise{}
 	}
-	end := w.node.Now + promiseLasts
+	end := w.node.Now + w.node.Links.Wait(promiseLasts, 2)
 	queue.promises[cl.rivals] = append(queue.promises[cl.rivals], promise{end, cl.text})
 	if queue.lookAt == 0 {
 		w.lookLater(queue, end)

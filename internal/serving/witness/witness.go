@@ -45,7 +45,7 @@ type collection struct {
 
 // New returns a Witness without collections. sign signs with the node's key; without it the node signs nothing.
 func New(node *serving.Host, key ed25519.PublicKey, sign func(message []byte) []byte) *Witness {
-	return &Witness{node: node, key: key, signer: sign, calls: serving.Calls[*collection]{Timeout: patience}}
+	return &Witness{node: node, key: key, signer: sign, calls: serving.Calls[*collection]{Timeout: patience, Links: node.Links}}
 }
 
 // Collect asks this node and some others to sign, and calls done once with the signatures that have come in time. They are not checked.

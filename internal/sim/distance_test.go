@@ -1,0 +1,29 @@
+package sim
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/short"
+)
+
+// Clusters whose nodes are far apart survive the same faults as those in one room.
+func TestFarWorlds(t *testing.T) {
+	trips := []time.Duration{150 * ms, sec, ms, 30 * ms, 300 * ms}
+	for i := range uint64(short.Choose(*seeds, 1)) {
+		seed, roundTrip, regions := *firstSeed+i, trips[i%uint64(len(trips))], i%2 == 0
+		t.Run(fmt.Sprintf("seed %d with --round-trip %v --regions=%t", seed, roundTrip, regions), func(t *testing.T) {
+			res := newRun(t, Options{
+				Config: Config{Seed: seed, Quiet: true}.Apart(roundTrip, regions), Nodes: 4, Transactors: 2,
+				Mix: newMix(t, "swarm"), Length: time.Duration(short.Choose(*minutes, 0.2) * float64(time.Minute)),
+			})
+			for _, v := range res.Violations {
+				t.Errorf("%v\nfaults: %v", v, res.Faults)
+			}
+			if res.OK <= res.Ops/4 {
+				t.Errorf("of %d operations only %d had an answer: too few for a useful run", res.Ops, res.OK)
+			}
+		})
+	}
+}
