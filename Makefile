@@ -18,7 +18,7 @@ ARGS ?=
 # real time: they run at the lowest priority while the others wait for elections and timeouts.
 CHECK_STAGES := race-live differential e2e examples
 CHECK_BESIDE := lint unit race-calm purego
-SOAK_STAGES := s3 copies failover watched story chaos upgrade portable aging packaged misses seeds mutants fuzz
+SOAK_STAGES := s3 copies failover regions watched story chaos upgrade portable aging packaged misses seeds mutants fuzz
 SOAK_BESIDE := race-long worlds power arm64 amd64v3 sim footprint cross
 SOAK_AFTER := short-day overload repeat
 
@@ -247,6 +247,10 @@ failover: packages ## six real clients lose their node, by Sentinel and through 
 	@tools/debian-packages.sh sidekiq=ruby-sidekiq
 	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak -run FailoverTimes ./e2e
 
+.PHONY: regions
+regions: packages ## BullMQ in three regions with packet loss, while the one with the leaders is cut off; the main job with 30 ms between the nodes
+	cd test && $(GOTEST) -count 1 -v -timeout $(SOAK_TIMEOUT) -tags soak -run 'ThreeRegions|TestMainJob$$' ./e2e -round-trip 30ms
+
 .PHONY: story
 story: packages search-libraries ## BullMQ, Celery and Sidekiq work while one node grows to five with 16 tablets, one dies and one leaves; they start on 16; a backlog moves; the libraries of search go on while the cluster grows
 	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak -run 'JobQueues|SearchLibrariesWhileTheClusterGrows' ./e2e
@@ -273,8 +277,8 @@ cross: ## builds the release for all systems and processors, into bin/cross
 	@$(MAKE) --no-print-directory dist OUT=bin/cross
 
 .PHONY: job
-job: packages ## the main job alone, with its report (UPGRADE=1: on a cluster of the last release, upgraded meanwhile)
-	go -C test test -timeout 15m -count 1 -v $(if $(UPGRADE),-tags soak -run OnUpgradedCluster,-run 'TestMainJob$$') ./e2e
+job: packages ## the main job alone, with its report (UPGRADE=1: on a cluster of the last release, upgraded meanwhile; ROUND_TRIP=30ms: with far nodes)
+	go -C test test -timeout 15m -count 1 -v $(if $(UPGRADE),-tags soak -run OnUpgradedCluster,-run 'TestMainJob$$') ./e2e $(if $(ROUND_TRIP),-round-trip $(ROUND_TRIP))
 
 .PHONY: lint
 lint: ## gofumpt, go vet, staticcheck, types for macOS; eslint and tsc for the console

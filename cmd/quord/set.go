@@ -54,6 +54,10 @@ var settable = []struct {
 		check: func(value string) error { _, err := operator.ParseHistory(value); return err },
 	},
 	{
+		name: "leader-zones", value: "ZONE,...|any", does: "the zones in which the leaders should be",
+		check: func(value string) error { _, err := operator.ParseLeaderZones(value); return err },
+	},
+	{
 		name: "time", value: "now", does: "sets the tablets' time, by which keys expire, to the clocks of a majority of their replicas",
 		check: func(value string) error {
 			if value != "now" {

@@ -90,6 +90,7 @@ func (a *app) printStatus(s admin.Status) error {
 	}
 	printSearch(a.out, s.Search)
 	fmt.Fprintf(a.out, "time     %s\n", tabletTime(s.Time))
+	printLinks(a.out, &s)
 	printBackups(a.out, s.Backups, time.Now())
 	printUpgrade(a.out, s.Upgrade)
 	printTransactions(a.out, &s.Transactions)

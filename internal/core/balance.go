@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/membership"
 	"github.com/quorddb/quord/internal/cluster/placement"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/replica/tablet"
@@ -246,7 +247,7 @@ func (c *Core) updatePlacement() {
 	if err != nil {
 		c.log.Warn("the members' tokens do not form a ring", "error", err)
 	} else if c.members.Registry().Settings().Has(format.EvenLeaders) {
-		b.placement = b.placement.EvenLeaders()
+		b.placement = b.placement.EvenLeaders().PreferLeaders(c.members.Registry().InLeaderZone)
 	}
 }
 
@@ -265,13 +266,27 @@ func (c *Core) reconcile(p *tabletState, targets []ident.NodeID, add int) {
 		w.step, w.why = tablet.InProgress, "the tablet is split first"
 		return
 	}
-	w.step, w.why = p.group.Plan(c.now.Mono, targets, c.members.Live, c.canLeadTablet(p), add)
+	w.step, w.why = p.group.Plan(c.now.Mono, steadyFirst(c.members, targets), c.members.Live, c.canLeadTablet(p), add)
 	c.tickHandover(p)
 	c.touch(p)
 }
 
+// steadyFirst moves the targets that come and go to the end, if there are leader zones.
+func steadyFirst(members *membership.Membership, targets []ident.NodeID) []ident.NodeID {
+	if members.Registry().Settings().LeaderZones == "" {
+		return targets
+	}
+	return moveToFront(targets, func(id ident.NodeID) bool { return !members.OnProbation(id) })
+}
+
+// moveToFront returns the selected nodes, followed by the others.
+func moveToFront(nodes []ident.NodeID, selected func(ident.NodeID) bool) []ident.NodeID {
+	front := slices.DeleteFunc(slices.Clone(nodes), func(id ident.NodeID) bool { return !selected(id) })
+	return append(front, slices.DeleteFunc(slices.Clone(nodes), selected)...)
+}
+
 // systemTargets returns the nodes that should hold the system group: five, or three of four, or all if there are at
-// most three. They are spread evenly over the zones. Current voters stay where possible.
+// most three. They are spread evenly over the zones. Current voters stay where possible. Those in a leader zone come first.
 //
 // A voter that is down is replaced at once, without the usual grace period, unless no other node can take its place.
 // The registry is small to copy. And without a majority of this group, no member can be marked as down and no tablet is
@@ -303,7 +318,8 @@ func (c *Core) systemTargets() []ident.NodeID {
 	case size == 4:
 		size = 3
 	}
-	targets := pickByZone(slices.Concat(voters, others), size, c.members.Registry().Zone)
+	preferred := c.members.Registry().InLeaderZone
+	targets := moveToFront(pickByZone(moveToFront(slices.Concat(voters, others), preferred), size, c.members.Registry().Zone), preferred)
 	targets = append(targets, down[:min(len(down), size-len(targets))]...)
 	return outage.KeepAbsent(c.members, d, targets, size)
 }

@@ -140,6 +140,35 @@ func TestFarReplicasAreUpToDate(t *testing.T) {
 	}
 }
 
+// The log of a small, busy tablet keeps the entries that a far follower has not acknowledged yet. Otherwise it would get one snapshot
+// after the other.
+func TestFarFollowerNeedsNoSnapshot(t *testing.T) {
+	w, near := twoNearOneFar(t, 7111, 1, 500*time.Millisecond)
+	w.change(w.nodes[0], leaderZones(near))
+	w.run(3 * time.Second)
+	w.settled(time.Minute)
+	leader, before, lag := w.Leader(0), w.Traffic(), uint64(0)
+	leader.SlowDisk(100 * time.Microsecond)
+	for range 4000 {
+		leader.Ask("INCR", key(0))
+		w.run(300 * time.Microsecond)
+		stored := leader.Core().Replica(0).Stored(nil)
+		lag = max(lag, stored[0]-stored[2])
+	}
+	w.run(2 * time.Second)
+	if offers := w.Traffic().Since(before).Messages[wire.KindSnapshotOffer]; offers > 0 || lag < 600 {
+		t.Errorf("%d snapshots were offered to a follower that lacked up to %d entries", offers, lag)
+	}
+}
+
+// A backup holds the writes of far nodes once, and not once for each attempt that was too short.
+func TestFarBackupTakesOneAttempt(t *testing.T) {
+	w := farCluster(t, sim.Config{Seed: 7112}.Apart(300*time.Millisecond, false), 3)
+	if cut := w.mustCut(w.nodes[0], 1); cut.Attempts != 1 {
+		t.Errorf("%d attempts", cut.Attempts)
+	}
+}
+
 // A long value crosses each link once in each direction that it has to take, and short requests do not wait for it.
 func TestLongValueCrossesLinkOnce(t *testing.T) {
 	const roundTrip, size = 70 * time.Millisecond, 8_000_000

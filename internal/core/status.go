@@ -18,6 +18,7 @@ import (
 	"github.com/quorddb/quord/internal/serving"
 	"github.com/quorddb/quord/internal/serving/census"
 	"github.com/quorddb/quord/internal/serving/clocks"
+	"github.com/quorddb/quord/internal/serving/distance"
 	"github.com/quorddb/quord/internal/serving/layouts"
 	"github.com/quorddb/quord/internal/serving/outage"
 )
@@ -204,7 +205,7 @@ func (c *Core) StatusInfo() admin.Status {
 		out.Why = append(out.Why, err.Error())
 	}
 	own := c.ownStatus()
-	own.Search = c.census.Summary()
+	own.Search, own.Links = c.census.Summary(), c.members.OwnLinks()
 	statusOf := func(id ident.NodeID) wire.NodeStatus {
 		if id == c.self {
 			return own
@@ -215,6 +216,7 @@ func (c *Core) StatusInfo() admin.Status {
 	var important []reportedTablet
 	var empty emptyNodes
 	var search census.Summaries
+	distances := distance.Report{Registry: c.members.Registry(), Describe: c.advice.Describe}
 	out.PlainClients = &admin.PlainClients{LastSeenSeconds: -1}
 	for _, m := range c.members.Registry().Members() {
 		switch stateOf(c.members, &m) {
@@ -253,6 +255,7 @@ func (c *Core) StatusInfo() admin.Status {
 		}
 		addTransactions(&out, c.members.Links(), m.ID.Short(), &p.Transactions)
 		empty.add(&m, &p)
+		distances.Add(m.ID, &p)
 		search.Add(m.ID, p.Search, c.advice.Describe)
 		addHints(&out, m.ID.Short(), p.Hints)
 		if users := c.members.Registry().Users().Revision; c.members.MayLack(&m, users) {
@@ -332,6 +335,7 @@ func (c *Core) StatusInfo() admin.Status {
 	layouts.ExplainWritable(&out, c.members.Registry().Layout())
 	layouts.ExplainMoves(&out, c.members.Registry())
 	search.Explain(&out)
+	distances.Explain(&out, c.balance.placement)
 	out.Backups.Explain(&out, c.now.Wall)
 	out.Healthy = len(out.Why) == 0
 	out.Upgrade = upgrade.Describe(c.members.Registry(), statusOf)

@@ -100,7 +100,8 @@ func (c *Core) groupConfig(t uint32) tablet.Config {
 	return tablet.Config{
 		Tablet: t, Node: c.self, Store: c.store, Machine: c.machine(t), Random: c.rand, MaxValue: c.cfg.MaxValue, Long: &c.heavy.Long,
 		Timing: c.cfg.Tablet, Links: c.members.Links(), Lookups: lookups, Accesses: &c.limit.accesses, Pages: &c.pages, Sharing: c.sharing, Fetcher: &c.fetches,
-		Changed: func(change statemachine.Change) { c.noteChange(t, change) }, Events: &c.notices.Wanted,
+		Preferred: func(n ident.NodeID) bool { return c.members.Registry().InLeaderZone(n) },
+		Changed:   func(change statemachine.Change) { c.noteChange(t, change) }, Events: &c.notices.Wanted,
 		Flushed: func(changes []kv.Op) { p.shards.Note(changes) },
 		Readers: func() bool { return hasReplicaReaders(c) }, Withheld: c.cfg.Withheld, CheckpointSoon: c.cfg.MovesSoon,
 		DiskLow: func() bool { return c.disk.low }, CopyLeft: func(n ident.NodeID) uint64 { return c.lags.CopyLeft(n, t) },

@@ -172,7 +172,7 @@ func addTransactions(out *admin.Status, distances *links.Table, node string, s *
 	t.IndependentPerSecond += perSecond(s.Independent)
 	t.RetriesPerSecond += perSecond(s.Retries)
 	t.OldestLockMillis = max(t.OldestLockMillis, int64(s.OldestLock))
-	if age := time.Duration(s.OldestLock) * time.Millisecond; age >= distances.Wait(stuckLock, 10) {
+	if age := time.Duration(s.OldestLock) * time.Millisecond; age >= distances.Wait(stuckLock, 15) {
 		out.Why = append(out.Why, fmt.Sprintf("a transaction has locked keys on node %s for %v: they wait until tablet 0 has a majority", node, age.Round(time.Second)))
 	}
 }

@@ -126,6 +126,7 @@ func (n *Node) peerMetrics(e httpd.Emitter) {
 			connected++
 		}
 	}
+	e.Gauge("quord_longest_round_trip_seconds", "Longest round trip between two nodes, by which timeouts grow. Waiting in queues does not count.", n.links.Longest().Seconds())
 	e.Gauge("quord_peers_connected", "Connected nodes.", float64(connected))
 	e.Gauge("quord_peer_queue_limit_bytes", "Limit of each quord_peer_queue_bytes.", float64(m.QueueLimit))
 	e.Counter("quord_peer_handshakes_failed_total", "Connections of nodes that were invalid or too slow.", float64(m.Failed))

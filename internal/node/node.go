@@ -548,7 +548,7 @@ func (n *Node) Close(ctx context.Context) error {
 }
 
 func (n *Node) handOver(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, handOverWithin)
+	ctx, cancel := context.WithTimeout(ctx, n.links.Wait(handOverWithin, 4))
 	defer cancel()
 	for {
 		left := 0

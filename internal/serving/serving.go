@@ -82,7 +82,7 @@ func (h *Host) HasMajority(g *tablet.Group) bool {
 // Rank is this node's position among the connected voters of a group. It staggers their election campaigns.
 func (h *Host) Rank(g *tablet.Group) int {
 	rank := 0
-	for _, r := range g.Descriptor().Voters() {
+	for _, r := range g.Succession() {
 		if r.Node == h.Self {
 			return rank
 		}

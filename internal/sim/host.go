@@ -53,7 +53,7 @@ func (m *Machine) execute(command func(c *fanout.Client), then func(ended bool))
 			}
 		}()
 		h.yield = yield
-		command(&fanout.Client{Host: h, Patience: requestTimeout})
+		command(&fanout.Client{Host: h, Patience: m.w.cfg.RequestTimeout})
 	})
 	h.p.hosts = append(h.p.hosts, h)
 	h.p.post(h.resume)

@@ -230,7 +230,7 @@ func TestJudgesNotice(t *testing.T) {
 		}, "a request has no end"},
 		"a request that ends twice": {func(r *run) {
 			c := r.w.machines[1].Ask("GET", "k")
-			r.w.Until(r.w.replyTimeout(), c.Over)
+			r.w.Until(replyTimeout, c.Over)
 			c.Ended(c.req)
 		}, "a request ended 2 times"},
 	} {

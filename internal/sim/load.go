@@ -72,7 +72,12 @@ type client struct {
 }
 
 // replyTimeout is the time that a client waits for a reply: longer than a running node needs.
-func (w *World) replyTimeout() time.Duration { return w.cfg.RequestTimeout + 2*time.Second }
+const replyTimeout = requestTimeout + 2*time.Second
+
+// replyTimeout is the same for any Config.RequestTimeout.
+func (w *World) replyTimeout() time.Duration {
+	return replyTimeout - requestTimeout + w.cfg.RequestTimeout
+}
 
 const (
 	// Keys in use of each kind. After maxOps operations, or maxUnknown operations with an unknown outcome, the clients

@@ -74,7 +74,7 @@ func (w *World) Unsettled() string {
 		return err.Error()
 	}
 	if members.Settings().Has(format.EvenLeaders) {
-		targets = targets.EvenLeaders()
+		targets = targets.EvenLeaders().PreferLeaders(members.InLeaderZone)
 	}
 	for t := range w.slots.Tablets() {
 		if why := w.misplaced(t, machines, targets.Targets(t)); why != "" {

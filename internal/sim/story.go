@@ -361,7 +361,7 @@ func (s *Story) falls(m *Machine, key string) (string, error) {
 
 // await waits for a reply, and mentions a delay that a client would notice.
 func (s *Story) await(c *Call) (string, error) {
-	if !s.w.Until(s.w.replyTimeout(), c.Over) {
+	if !s.w.Until(replyTimeout, c.Over) {
 		return "", fmt.Errorf("%v has no answer", c.name)
 	}
 	took := ""
@@ -388,7 +388,7 @@ func (s *Story) several(m *Machine, f []string) ([]*Call, error) {
 func (s *Story) count(calls []*Call) (string, error) {
 	counts := map[string]int{}
 	for _, c := range calls {
-		if !s.w.Until(s.w.replyTimeout(), c.Over) {
+		if !s.w.Until(replyTimeout, c.Over) {
 			return "", fmt.Errorf("%v has no answer", c.name)
 		}
 		switch {
@@ -417,7 +417,7 @@ func (s *Story) fill(m *Machine, f []string) (string, error) {
 	}
 	for i := range n {
 		c := m.Ask("SET", fmt.Sprintf("{fill}%d", i), strings.Repeat("x", size))
-		if !s.w.Until(s.w.replyTimeout(), c.Over) || !c.OK() {
+		if !s.w.Until(replyTimeout, c.Over) || !c.OK() {
 			return "", fmt.Errorf("value %d: %s", i, c.Reply())
 		}
 	}

@@ -38,7 +38,7 @@ func (s *Story) pipeline(f []string) (string, error) {
 	}
 	delete(s.plans, name)
 	q.Send()
-	if !s.w.Until(s.w.replyTimeout(), q.Over) || q.Replies == nil {
+	if !s.w.Until(replyTimeout, q.Over) || q.Replies == nil {
 		return "", errors.New("the pipeline has no answer")
 	}
 	var lines []string
@@ -59,6 +59,6 @@ func (s *Story) divide(key string) (string, error) {
 	over := false
 	p := leader.proc
 	p.post(func() { p.core.Split(t, false, func(_ admin.Split, e error) { over, err = true, e }) })
-	s.w.Until(s.w.replyTimeout(), func() bool { return over })
+	s.w.Until(replyTimeout, func() bool { return over })
 	return plural(s.w.slots.Len(), "tablet"), err
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/quorddb/quord/internal/base/admin"
 )
 
 // Do is like Quord for a subcommand that has to succeed.
@@ -71,4 +73,12 @@ func (n *Node) Metric(ctx context.Context, name string) (sum float64, err error)
 		return 0, fmt.Errorf("%s has no metric %s", n.Name, name)
 	}
 	return sum, nil
+}
+
+// AwaitLeaderZones waits until the cluster is healthy, and all tablets are led in the leader zones.
+func (c *Cluster) AwaitLeaderZones(ctx context.Context, via *Node) error {
+	_, err := c.WaitHealthy(ctx, via, func(s admin.Status) bool {
+		return !slices.ContainsFunc(s.Warnings, func(w string) bool { return strings.Contains(w, "led outside the leader zones") })
+	})
+	return err
 }

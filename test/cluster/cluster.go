@@ -16,6 +16,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/freeport"
+	"github.com/quorddb/quord/test/links"
 )
 
 // Config describes a cluster.
@@ -40,6 +41,9 @@ type Config struct {
 	// Links, if not nil, carries the connections between the nodes. Each node then listens for its peers at an address
 	// of its own and advertises another one, at which Links listens.
 	Links Links
+	// Paths, if not nil, returns both directions between two nodes by their indexes, the lower one first. The cluster then has a Network,
+	// which takes the place of Links.
+	Paths func(a, b int) links.Link
 	// Token is the join token of all nodes. They then listen for their peers at every address of the machine, because a
 	// node at a loopback address asks for no token.
 	Token string
@@ -61,6 +65,8 @@ type Links interface {
 type Cluster struct {
 	Nodes []*Node
 	Dir   string // holds the nodes' data directories and logs
+	// Network is nil without Config.Paths.
+	Network *Network
 
 	cfg    Config
 	binary string
@@ -83,9 +89,13 @@ func New(cfg Config) (*Cluster, error) {
 		return nil, err
 	}
 	c := &Cluster{Dir: dir, cfg: cfg, binary: binary}
+	if cfg.Paths != nil {
+		c.Network = newNetwork(cfg.Paths)
+		c.cfg.Links = c.Network
+	}
 	for range cfg.Nodes {
 		if _, err := c.Add(); err != nil {
-			return nil, errors.Join(err, os.RemoveAll(dir))
+			return nil, errors.Join(err, c.Remove())
 		}
 	}
 	return c, nil
@@ -163,6 +173,9 @@ func (c *Cluster) Add() (*Node, error) {
 	}
 	n.flags = append(n.flags, c.cfg.Flags...)
 	c.Nodes = append(c.Nodes, n)
+	if c.Network != nil {
+		c.Network.add(n)
+	}
 	return n, nil
 }
 
@@ -259,6 +272,9 @@ func (c *Cluster) Stop() {
 // Remove kills all processes and removes the directory.
 func (c *Cluster) Remove() error {
 	c.Stop()
+	if c.Network != nil {
+		return errors.Join(c.Network.Close(), os.RemoveAll(c.Dir))
+	}
 	return os.RemoveAll(c.Dir)
 }
 

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"net/http"
 	"os/exec"
@@ -20,6 +21,8 @@ import (
 // replaceAfter is the time after which the replicas of an unreachable node are copied: minutes in production, seconds
 // here.
 const replaceAfter = 5 * time.Second
+
+var jobRoundTrip = flag.Duration("round-trip", 0, "the round trip between the nodes of the main job")
 
 // job is the state of the main job: a cluster, the files, and the clients that run all the time.
 type job struct {
@@ -81,7 +84,11 @@ func newJob(t *testing.T, release string) *job {
 	must(t, err)
 	j.files, err = workload.NewFiles(filepath.Join(strings.TrimSpace(string(goroot)), "src"), "go/src/", ".go", "cmd")
 	must(t, err)
-	j.c = newCluster(t, cluster.Config{Nodes: 5, Tablets: 256, ReplaceAfter: replaceAfter, Release: release})
+	cfg := cluster.Config{Nodes: 5, Tablets: 256, ReplaceAfter: replaceAfter, Release: release}
+	if *jobRoundTrip > 0 {
+		cfg.Paths = cluster.Evenly(*jobRoundTrip, 0)
+	}
+	j.c = newCluster(t, cfg)
 	j.say("five processes form a ring of %d tablets, three replicas each", 256)
 	j.nodes = workload.NewNodes()
 	t.Cleanup(func() {

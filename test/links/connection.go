@@ -4,14 +4,20 @@ import (
 	"errors"
 	"io"
 	"net"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
-// maxInFlight bounds the undelivered bytes in one direction of a connection. chunkSize is the size of one read.
 const (
-	maxInFlight = 1 << 20
-	chunkSize   = 32 << 10
+	// maxInFlight bounds the undelivered bytes in one direction of a connection, apart from those that fill a link with a Rate. maxChunks
+	// bounds their chunks.
+	maxInFlight, maxChunks = 1 << 20, 4096
+	// chunkSize is the size of one read.
+	chunkSize = 32 << 10
+	// maxQueued is how long bytes wait for a link with a Rate, as in a router. Further ones wait in the socket of the sender.
+	maxQueued = 30 * time.Millisecond
 )
 
 // connection joins the socket of the dialling node with a socket to the dialled node.
@@ -28,7 +34,13 @@ type connection struct {
 type direction struct {
 	from, to string
 	src, dst *net.TCPConn
-	chunks   chan chunk // undelivered chunks, in order
+	chunks   chan chunk    // undelivered chunks, in order
+	inFlight atomic.Int64  // their bytes
+	room     chan struct{} // gets a value when a chunk is delivered
+}
+
+func newDirection(from, to string, src, dst *net.TCPConn) *direction {
+	return &direction{from: from, to: to, src: src, dst: dst, chunks: make(chan chunk, maxChunks), room: make(chan struct{}, 1)}
 }
 
 // chunk is a piece of the stream, or its end.
@@ -41,8 +53,8 @@ type chunk struct {
 func newConnection(n *Network, from, to string, in, out *net.TCPConn) *connection {
 	return &connection{
 		net: n, from: from, to: to, done: make(chan struct{}),
-		there: &direction{from: from, to: to, src: in, dst: out, chunks: make(chan chunk, maxInFlight/chunkSize)},
-		back:  &direction{from: to, to: from, src: out, dst: in, chunks: make(chan chunk, maxInFlight/chunkSize)},
+		there: newDirection(from, to, in, out),
+		back:  newDirection(to, from, out, in),
 	}
 }
 
@@ -74,8 +86,29 @@ func reset(conn *net.TCPConn) {
 // read reads from the sender and determines when each chunk arrives.
 func (c *connection) read(d *direction) {
 	last := time.Now()
+	var free time.Time // when the link has transmitted all chunks
+	limited := false
 	send := func(bytes []byte, end error) bool {
-		due := time.Now().Add(c.net.late(d.from, d.to))
+		l, _ := c.net.link(d.from, d.to)
+		if now := time.Now(); free.Before(now) {
+			free = now
+		}
+		if l.Rate > 0 {
+			if !limited { // the kernel would let the socket grow to megabytes
+				limited = d.src.SetReadBuffer(max(int(l.Rate/100), 64<<10)) == nil
+			}
+			free = free.Add(time.Duration(len(bytes)) * time.Second / time.Duration(l.Rate))
+			time.Sleep(time.Until(free) - maxQueued)
+		}
+		for d.inFlight.Load() >= maxInFlight+int64(2*float64(l.Rate)*(l.Delay+maxQueued).Seconds()) {
+			select {
+			case <-d.room:
+			case <-c.done:
+				return false
+			}
+		}
+		d.inFlight.Add(int64(len(bytes)))
+		due := free.Add(c.net.late(d.from, d.to))
 		if due.Before(last) {
 			due = last
 		}
@@ -87,10 +120,9 @@ func (c *connection) read(d *direction) {
 			return false
 		}
 	}
-	for {
-		b := make([]byte, chunkSize)
+	for b := make([]byte, chunkSize); ; {
 		n, err := d.src.Read(b)
-		if n > 0 && !send(b[:n], nil) {
+		if n > 0 && !send(slices.Clone(b[:n]), nil) {
 			return
 		}
 		if err != nil {
@@ -132,6 +164,11 @@ func (c *connection) write(d *direction) {
 		}
 		n, err := d.dst.Write(next.bytes)
 		c.net.delivered(n)
+		d.inFlight.Add(-int64(len(next.bytes)))
+		select {
+		case d.room <- struct{}{}:
+		default:
+		}
 		if err != nil {
 			// The receiver has closed its socket. The sender learns of it when the opposite direction is not cut.
 			if c.await(d.to, d.from) {

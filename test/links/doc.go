@@ -1,5 +1,5 @@
 // Package links is a network with controllable faults for tests. All connections between nodes run through it, and each
-// direction between two nodes can be cut, slowed, made lossy or reset.
+// direction between two nodes can be cut, delayed, narrowed, made lossy or reset.
 //
 // A node listens for its peers at an address of its own and advertises another one, at which a Network listens. The
 // Network identifies the dialling node by the process that owns the socket. So the nodes run unmodified, and the machine's

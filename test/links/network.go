@@ -19,6 +19,8 @@ type Link struct {
 	// Retransmit, by three times that after a second loss, and so on. All later chunks wait for it.
 	Loss       int
 	Retransmit time.Duration
+	// Rate is the bandwidth in bytes a second; 0 means unlimited.
+	Rate int64
 }
 
 // String describes the state for people.

@@ -34,6 +34,7 @@ var groups = []group{
 	{"copies", "benchmarks.md", copySystems, writeCopies},
 	{"archive", "benchmarks.md", archiveSystems, writeArchive},
 	{"failover", "", failoverSystems, writeFailover},
+	{"distance", "distance.md", distanceSystems, writeDistance},
 	{"changes", "", changeSystems, writeChanges},
 	{"hash", "", hashSystems, writeHash},
 	{"tls", "security.md", tlsSystems, withTLS.write},

@@ -43,6 +43,7 @@ type measurement struct {
 	copy           copyTimes     // only of the group copies
 	verbCPU        time.Duration // of the command; only of the group archive
 	offAndOn       [2]float64    // like cpu, for each node; only of the group history
+	rows           []limit       // only of the group distance
 	changes        changes       // only of the groups changes and hash
 }
 

@@ -144,6 +144,8 @@ type Status struct {
 	Settings *Settings `json:"settings,omitempty"`
 	// Search is nil if the cluster has no index.
 	Search *Search `json:"search,omitempty"`
+	// Links describes the connections between the nodes, the longest first. A large cluster lists only some.
+	Links []Link `json:"links,omitempty"`
 }
 
 // Settings holds those of `quord set` that CONFIG GET does not show, with the values that it takes.
@@ -154,6 +156,7 @@ type Settings struct {
 	Pipelines    string `json:"pipelines"`
 	Split        string `json:"split"`
 	History      string `json:"history"`
+	LeaderZones  string `json:"leader_zones,omitempty"`
 }
 
 // FamilyStatus describes the prefixes that the cluster keeps together by itself.

@@ -15,6 +15,7 @@ type peer struct {
 	seen  time.Duration // when this node, or a member that reports to it, was last connected to the node
 	// downSince is when the node was lost, as far as this node knows. It is 0 unless the registry marks the node down.
 	downSince  time.Duration
+	losses     int  // of the connection; see OnProbation
 	stalled    bool // by its last status, the disk of the node hangs
 	knowsToken bool // the node has proved that it knows this node's join token; unset for members
 	greeted    bool // the node has got a status as a distant member, on this connection
@@ -74,6 +75,7 @@ func (m *Membership) PeerDown(id ident.NodeID) {
 		return
 	}
 	m.mergeReports()
+	m.peer(id).noteLoss(m.now)
 	m.peer(id).since = m.now
 	m.View = m.withNode(id, nil)
 	if v := m.bootstrap.voter; v != nil {

@@ -33,7 +33,7 @@ type greeting struct {
 	// instance is random for each Transport. It distinguishes a process from its predecessor.
 	instance uint64
 	hello    Hello
-	// features tells what the node can receive. It is 0 from format 4 and before.
+	// features holds the abilities of the node, as bits. It is 0 from format 4 and before.
 	features byte
 }
 

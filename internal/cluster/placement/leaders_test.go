@@ -61,6 +61,43 @@ func TestEvenLeaders(t *testing.T) {
 	}
 }
 
+// With leader zones no data moves, a preferred node leads each tablet that has one, and these nodes lead even shares, as far as their replicas allow.
+func TestPreferLeaders(t *testing.T) {
+	random, sum := rand.New(rand.NewPCG(3, 4)), fnv.New64a()
+	for _, c := range []struct{ nodes, tablets, zones, preferred int }{{3, 16, 3, 2}, {6, 64, 3, 1}, {9, 64, 3, 2}, {12, 128, 6, 1}, {4, 8, 2, 0}} {
+		tokens, zones := drawnRing(random, c.nodes, 1), map[ident.NodeID]int{}
+		for _, token := range tokens {
+			if _, known := zones[token.Node]; !known {
+				zones[token.Node] = len(zones) % c.zones
+			}
+		}
+		preferred := func(n ident.NodeID) bool { return zones[n] < c.preferred }
+		m := newTestMap(t, tokens, slot.Uniform(c.tablets), 3, func(n ident.NodeID) string { return strconv.Itoa(zones[n]) }).EvenLeaders()
+		near, leads := m.PreferLeaders(preferred), map[ident.NodeID]int{}
+		if changes(m, near)+changes(near, m) > 0 || c.preferred == 0 && near != m {
+			t.Fatalf("%+v: the placement has changed", c)
+		}
+		for tablet := range m.slots.Tablets() {
+			targets := near.Targets(tablet)
+			leads[targets[0]]++
+			if other := slices.IndexFunc(targets, func(n ident.NodeID) bool { return !preferred(n) }); other >= 0 && slices.ContainsFunc(targets[other:], preferred) {
+				t.Errorf("%+v: a preferred node follows another one in tablet %d", c, tablet)
+			}
+		}
+		for a := range zones {
+			for b := range zones {
+				if preferred(a) && preferred(b) && leads[a] > leads[b]+1 && leads[b] < near.Load(b).Holds || leads[a] != near.Load(a).First {
+					t.Errorf("%+v: a node with %+v leads %d tablets, and another one %d", c, near.Load(a), leads[a], leads[b])
+				}
+			}
+		}
+		fmt.Fprint(sum, near.targets)
+	}
+	if got := sum.Sum64(); got != 0x4e357af59822c8e3 {
+		t.Errorf("the placement has the checksum %#x: a change needs a new format", got)
+	}
+}
+
 func BenchmarkEvenLeaders(b *testing.B) {
 	for _, nodes := range []int{3, 500, 4096} {
 		m := newTestMap(b, drawnRing(rand.New(rand.NewPCG(1, 2)), nodes, 1), slot.Uniform(slot.Count), 3, nil)

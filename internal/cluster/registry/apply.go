@@ -322,6 +322,12 @@ func (r *Registry) changeSettings(c *ChangeSettings) *Error {
 		s.OrderedPipelines, s.IndependentPipelines = *c.OrderedPipelines, c.IndependentPipelines
 	}
 	set(&s.NeverSplit, c.NeverSplit)
+	set(&s.LeaderZones, c.LeaderZones)
+	if c.LeaderZones != nil && *c.LeaderZones != "" {
+		if refusal := r.checkLeaderZones(*c.LeaderZones); refusal != nil {
+			return refusal
+		}
+	}
 	if err := s.Validate(); err != nil {
 		return refuse(ErrInvalid, "settings: %v", err)
 	}

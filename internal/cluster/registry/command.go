@@ -145,6 +145,9 @@ type ChangeSettings struct {
 
 	// IndependentPipelines is part of a change of OrderedPipelines, which otherwise ends it. A cluster in format 2 must not get it.
 	IndependentPipelines bool `json:"independent_pipelines,omitempty"`
+
+	// A cluster in format 4 must not get LeaderZones.
+	LeaderZones *string `json:"leader_zones,omitempty"`
 }
 
 // AddTablets records tablets that splits have created. Only the log of a tablet decides about its split, so the registry

@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"cmp"
 	"strconv"
 	"time"
 
@@ -12,6 +13,7 @@ func (r *Registry) NamedSettings() *admin.Settings {
 	s := r.settings
 	named := &admin.Settings{
 		Replicas: strconv.Itoa(s.Replicas), ReplaceAfter: s.ReplaceAfter.String(), MultiKey: "atomic", Pipelines: "parallel", Split: "auto", History: "off",
+		LeaderZones: cmp.Or(s.LeaderZones, "any"),
 	}
 	if _, millis, _ := r.History(); millis > 0 {
 		named.History = (time.Duration(millis) * time.Millisecond).String()

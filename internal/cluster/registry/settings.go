@@ -44,6 +44,9 @@ type Settings struct {
 
 	// IndependentPipelines lets consecutive calls of one script run side by side. It needs format 3, and excludes OrderedPipelines.
 	IndependentPipelines bool `json:"independent_pipelines,omitempty"`
+
+	// LeaderZones names the zones in which the leaders should be, with commas between them. Empty means any zone. It needs format 5.
+	LeaderZones string `json:"leader_zones,omitempty"`
 }
 
 // DefaultSettings returns the settings of a new cluster, unless its creator chooses others.
@@ -68,6 +71,10 @@ func (s Settings) Validate() error {
 		return fmt.Errorf("format %d: independent pipelines need format %d", s.Format, format.IndependentCalls.Since)
 	case s.IndependentPipelines && s.OrderedPipelines:
 		return errors.New("pipelines: want ordered or independent, not both")
+	case s.LeaderZones != "" && !s.Has(format.LeaderZones):
+		return fmt.Errorf("format %d: leader-zones needs format %d", s.Format, format.LeaderZones.Since)
+	case len(s.LeaderZones) > maxLeaderZones || !printable(s.LeaderZones):
+		return fmt.Errorf("leader-zones %.100q: want at most %d bytes of printable text", s.LeaderZones, maxLeaderZones)
 	}
 	return nil
 }

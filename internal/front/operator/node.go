@@ -57,8 +57,9 @@ type Settings struct {
 	ReplaceAfter time.Duration // after which the replicas of an unreachable node are copied to other nodes
 	Format       uint32        // see package format
 
-	SplitMultiKey, OrderedPipelines, NeverSplit *bool // see registry.Settings
-	IndependentPipelines                        bool  // see registry.ChangeSettings
+	SplitMultiKey, OrderedPipelines, NeverSplit *bool   // see registry.Settings
+	IndependentPipelines                        bool    // see registry.ChangeSettings
+	LeaderZones                                 *string // likewise
 }
 
 // Removal describes how to remove a dead node.

@@ -12,7 +12,7 @@ import (
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
-// Config is the configuration of a replica. All fields but Lookups, Sharing, Accesses, Pages, Long, Changed, Flushed, Events, Readers, Fetcher, Links and Timing are required.
+// Config is the configuration of a replica. All fields but Lookups, Sharing, Accesses, Pages, Long, Changed, Flushed, Events, Readers, Fetcher, Preferred, Links and Timing are required.
 type Config struct {
 	Tablet uint32
 	Node   ident.NodeID
@@ -53,6 +53,8 @@ type Config struct {
 	DiskLow func() bool
 	// Fetcher reads cold keys before they are needed; it may be nil.
 	Fetcher Fetcher
+	// Preferred reports whether a node is in a leader zone; it may be nil.
+	Preferred func(ident.NodeID) bool
 	// Links makes the replica wait longer for far nodes; it may be nil.
 	Links  *links.Table
 	Timing Timing

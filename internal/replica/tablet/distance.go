@@ -27,10 +27,10 @@ func (e *earlierCommit) note(g *Group, now time.Duration) {
 
 // expectedIndex returns the index that a follower has acknowledged by now, unless it is behind.
 func (g *Group) expectedIndex() uint64 {
-	if g.cfg.Links.Longest() <= nearWithin {
+	if g.cfg.Links.Longest() <= nearWithin || !g.leading {
 		return g.log.hard.Commit
 	}
-	return g.earlier.older
+	return min(g.earlier.older, g.log.hard.Commit)
 }
 
 // silence and stagger return the fields of Timing for the present distances.

@@ -57,7 +57,7 @@ func (e *election) yield(g *Group, now time.Duration, m *pb.Message) {
 	if err != nil || m.GetLogTerm() < last || m.GetLogTerm() == last && m.GetIndex() < g.log.last {
 		return
 	}
-	for _, r := range g.head.descriptor.Voters() {
+	for _, r := range g.Succession() {
 		switch r.ID {
 		case g.replica:
 			return
@@ -69,6 +69,16 @@ func (e *election) yield(g *Group, now time.Duration, m *pb.Message) {
 			return
 		}
 	}
+}
+
+// Succession returns the voters in the order in which they campaign: those in a leader zone first.
+func (g *Group) Succession() []Replica {
+	voters := g.head.descriptor.Voters()
+	if preferred := g.cfg.Preferred; preferred != nil && slices.ContainsFunc(voters, func(r Replica) bool { return preferred(r.Node) }) {
+		voters = slices.Clone(voters)
+		slices.SortStableFunc(voters, func(a, b Replica) int { return int(b2u(preferred(b.Node))) - int(b2u(preferred(a.Node))) })
+	}
+	return voters
 }
 
 // ignoresVote reports whether this replica must ignore a request for a vote. It must while a lease may depend on it:
@@ -108,6 +118,7 @@ func (g *Group) Tick(now time.Duration, rank int, live func(ident.NodeID) bool) 
 		if now >= e.heartbeatAt {
 			g.quiesce.announcing, g.quiesce.active = g.canQuiesce(live), false
 			g.planComparison(g.quiesce.announcing)
+			g.earlier.note(g, now)
 			g.raft.Tick()
 			if !g.raft.HasReady() {
 				g.maybeQuiesce() // no other replica needs a heartbeat

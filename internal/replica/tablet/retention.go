@@ -70,9 +70,9 @@ func (r *retention) before(size uint64) uint64 {
 }
 
 // lagEntries returns how many entries are kept for a follower that lags. Beyond half the number of keys, a snapshot costs less. The limit
-// in bytes is lagBytes.
+// in bytes is lagBytes. The entries that are on their way to a far follower come on top.
 func (g *Group) lagEntries() uint64 {
-	return max(4*g.retention.truncateAt, uint64(max(g.head.state.Sizes.Keys.Total(), 0))/2)
+	return max(4*g.retention.truncateAt, uint64(max(g.head.state.Sizes.Keys.Total(), 0))/2) + g.log.hard.Commit - g.expectedIndex()
 }
 
 // truncate truncates the log when enough entries are applied.

@@ -57,8 +57,8 @@ func (g *Group) Step(now time.Duration, from ident.NodeID, encoded []byte) error
 			if m.GetType() == pb.MsgAppResp {
 				g.notices.heard(m.GetFrom(), m.ext.readers)
 			}
-			g.lease.heardResponse(m.GetFrom(), m.ext.sent, now)
 			g.earlier.note(g, now)
+			g.lease.heardResponse(m.GetFrom(), m.ext.sent, now)
 		}
 	}
 	if m.GetType() == pb.MsgApp {

@@ -15,6 +15,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/serving"
 )
 
 // step is the kind of a request. The numbers are on the wire.
@@ -75,7 +76,7 @@ func (n *Node) Serve(g *tablet.Group, r *tablet.Request) request.Outcome {
 	case hold:
 		outcome := g.ProposeCut(n.node.Now, o.backup, o.attempt, w)
 		if outcome == request.Accepted {
-			n.holds[g] = held{o.backup, o.attempt, n.node.Now + holdFor(o.attempt)}
+			n.holds[g] = held{o.backup, o.attempt, n.node.Now + holdFor(n.node, o.attempt)}
 		}
 		return outcome
 	case confirm:
@@ -128,15 +129,16 @@ const doubtFor = time.Second
 // in three times doubtFor, so that each new backup gets its refusal.
 func (n *Node) inDoubt(backup uint64) bool {
 	if n.doubtUntil == 0 || n.node.Now >= n.doubtUntil+2*doubtFor {
-		n.doubtUntil = n.node.Now + doubtFor
+		n.doubtUntil = n.node.Now + n.node.Links.Wait(doubtFor, 1)
 		n.Announce(&wire.BackupNotice{Backup: backup, State: wire.BackupInDoubt})
 	}
 	return n.node.Now < n.doubtUntil
 }
 
 // holdFor returns the time after which a hold ends by itself. Later attempts take more, because a slow cluster must get a backup, too.
-func holdFor(attempt uint64) time.Duration {
-	return 250 * time.Millisecond << (min(max(attempt, 2), maxAttempts) - 2)
+// The round trips are for the slowest hold with its majority, and for the confirmation.
+func holdFor(node *serving.Host, attempt uint64) time.Duration {
+	return node.Links.Wait(250*time.Millisecond<<(min(max(attempt, 2), maxAttempts)-2), 5)
 }
 
 // holds are the holds of the replicas on this node.

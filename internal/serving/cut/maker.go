@@ -72,11 +72,11 @@ func (m *maker) step(now time.Duration) {
 		m.host.PauseBatches(0)
 		m.repeat(now, failure.Message)
 	case m.sent == probe && !m.draining:
-		m.draining, m.at = true, now+awaitBatch
+		m.draining, m.at = true, now+m.node.Links.Wait(awaitBatch, 8)
 		m.host.PauseBatches(m.at)
 	case m.sent == probe:
 		m.draining, m.at = false, now
-		m.host.PauseBatches(now + holdFor(m.attempt))
+		m.host.PauseBatches(now + holdFor(m.node, m.attempt))
 		m.send(hold)
 	default:
 		m.host.PauseBatches(0)

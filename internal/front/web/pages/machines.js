@@ -2,7 +2,7 @@
 
 import { byId, fill, html, meter, note, onChoice, problem, table } from "./dom.js";
 import { bytes, count, duration, rounded } from "./format.js";
-import { badge, members, stateOf } from "./nodes.js";
+import { badge, members, short, stateOf } from "./nodes.js";
 import { poll } from "./poll.js";
 import { state } from "./stream.js";
 
@@ -29,6 +29,16 @@ const cells = (n) => [
   duration(Math.max(n.uptime_ms, 1000)),
 ];
 
+/**
+ * Returns the shortest and the longest round trip from a node to the others.
+ * @param {string} id
+ */
+function roundTrips(id) {
+  const all = (state.health?.status.links ?? []).filter((l) => l.nodes.some((n) => short(n) === short(id)))
+    .map((l) => Math.max(l.rtt_us / 1000, 0.1).toFixed(l.rtt_us < 10_000 ? 1 : 0)); // the longest first
+  return all.length === 0 ? "–" : `${[...new Set([all.at(-1), all[0]])].join(" to ")} ms`;
+}
+
 function drawNodes() {
   if (state.refused.members) return fill(byId("usage-of-nodes"), note(state.refused.members));
   const answered = new Map(figures?.nodes.map((n) => [n.node, n]));
@@ -36,9 +46,9 @@ function drawNodes() {
   const rows = members().map((m) => {
     const n = answered.get(m.id);
     const why = reasons.has(m.id) && html("span", { class: "warn" }, `No figures: it ${reasons.get(m.id)}`);
-    return [html("div", {}, badge(m.id), html("div", { class: "quiet" }, m.addr)), m.zone || "–", stateOf(m), ...(n ? cells(n) : [why, "", "", "", ""])];
+    return [html("div", {}, badge(m.id), html("div", { class: "quiet" }, m.addr)), m.zone || "–", stateOf(m), roundTrips(m.id), ...(n ? cells(n) : [why, "", "", "", ""])];
   });
-  fill(byId("usage-of-nodes"), failure, table(["Node", "Zone", "State", "Disk", "Memory", "Processor", "Connections", "#Uptime"], rows));
+  fill(byId("usage-of-nodes"), failure, table(["Node", "Zone", "State", "Round trips", "Disk", "Memory", "Processor", "Connections", "#Uptime"], rows));
 }
 
 function drawTablets() {

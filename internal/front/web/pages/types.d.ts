@@ -20,6 +20,7 @@ interface Index {
 interface Status {
   healthy: boolean; why: string[]; warnings?: string[]; empty_nodes?: { nodes: string[]; why: string };
   families?: { learned: number; advice: string }; move?: Move; search?: Search;
+  links?: { nodes: [string, string]; rtt_us: number }[];
   nodes: { up: number; suspect: number; down: number };
   tablets: { total: number; under_replicated: number; unavailable: number; moving: number; splitting: number; keys: number; bytes: number };
   workers: { name: string; state: string; why: string; bytes_per_s: number; eta_s: number }[] | null;
