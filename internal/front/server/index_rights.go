@@ -14,8 +14,8 @@ import (
 	"github.com/quorddb/quord/internal/serving/allkeys"
 )
 
-// As in Redis, a user may use or change an index only if it may read all keys that the index can hold. Anybody with the right to FT.CREATE
-// may create one. The session checks a change against the definitions that it has read just before.
+// As in Redis, a user may use or change an index only if it may read all keys that the index can hold. FT.CREATE needs no right to keys.
+// The session checks a change against the definitions that it has read just before.
 
 // lacksPrefix is the error for a user who may not use all keys of an index.
 type lacksPrefix struct{ eval.Refusal }

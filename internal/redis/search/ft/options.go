@@ -59,7 +59,12 @@ func (p *parser) parse(text string) (err error) {
 	if p.err != nil {
 		return p.err
 	}
-	if p.query, err = query.Parse(text, p.visibleIndex(), p.options); err != nil {
+	p.query, err = query.Parse(text, p.visibleIndex(), p.options)
+	if err != nil && p.options.Dialect == 0 && p.options.Params != nil { // clients of Valkey, whose default is 2, name no dialect
+		p.options.Dialect = 2
+		p.query, err = query.Parse(text, p.visibleIndex(), p.options)
+	}
+	if err != nil {
 		return err
 	}
 	for _, add := range p.filters {

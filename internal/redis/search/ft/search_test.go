@@ -164,3 +164,13 @@ func TestSeveralVectorsInADocument(t *testing.T) {
 		})
 	}
 }
+
+// mem0 asks for the nearest vectors without DIALECT. A query that dialect 1 takes must keep its meaning.
+func TestParametersNeedNoDialect(t *testing.T) {
+	const nearest = "FT.SEARCH idx '@kind:{y} =>[KNN 1 @v $v AS d]' RETURN 1 d params 2 v <0,0>"
+	check(t, vectorsDefinition, vectors, []exchange{
+		{nearest, "[:1 b [d 1]]"},
+		{nearest + " DIALECT 1", "Syntax error at offset 13 near KNN: KNN needs DIALECT 2"},
+		{"FT.SEARCH idx '@kind:{y} @unknown:{z}' NOCONTENT PARAMS 2 v 1", "[:2 b d]"},
+	})
+}

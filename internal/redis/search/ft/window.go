@@ -43,7 +43,7 @@ func (w Window) with(position int) Window {
 // Paged reports whether it is worth asking for the rows of several tablets without their content first.
 func (c *Call) Paged() bool {
 	stored := slices.ContainsFunc(c.columns, func(c column) bool { return c.origin == fromStore && !c.sorts })
-	nearest := c.query != nil && c.query.Nearest != nil && c.command == searchCommand // each leader may send k rows, whatever the LIMIT
+	nearest := c.query != nil && c.query.Nearest != nil && c.command == searchCommand // each leader may send k rows, regardless of LIMIT
 	return (stored || c.allFields) && c.rows > 0 && c.rows != allRows && (c.rows > fewRows || nearest && c.query.Nearest.K > fewRows)
 }
 
