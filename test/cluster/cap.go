@@ -15,7 +15,7 @@ const capPeriod = 100_000
 // CapCPU gives a process that the caller has started at most a part of one processor, until lift is called. It makes a control group
 // below the caller's own one, which usually needs root.
 func CapCPU(pid int, cores float64) (lift func() error, err error) {
-	parent, unified, err := ownCPUGroup()
+	parent, unified, err := ownGroup("cpu")
 	if err != nil {
 		return nil, err
 	}
@@ -41,8 +41,8 @@ func CapCPU(pid int, cores float64) (lift func() error, err error) {
 	return func() error { return errors.Join(write(parent, "cgroup.procs", pid), os.Remove(dir)) }, nil
 }
 
-// ownCPUGroup returns the directory of the control group that limits the processor time of this process, and whether it has version 2.
-func ownCPUGroup() (dir string, unified bool, err error) {
+// ownGroup returns the directory of this process's control group for a controller, and whether it has version 2.
+func ownGroup(controller string) (dir string, unified bool, err error) {
 	groups, err := os.ReadFile("/proc/" + strconv.Itoa(os.Getpid()) + "/cgroup")
 	if err != nil {
 		return "", false, err
@@ -50,7 +50,7 @@ func ownCPUGroup() (dir string, unified bool, err error) {
 	for line := range strings.Lines(string(groups)) {
 		_, rest, _ := strings.Cut(strings.TrimSpace(line), ":")
 		switch controllers, path, _ := strings.Cut(rest, ":"); {
-		case strings.Contains(","+controllers+",", ",cpu,"):
+		case strings.Contains(","+controllers+",", ","+controller+","):
 			return filepath.Join("/sys/fs/cgroup", controllers, path), false, nil
 		case controllers == "":
 			dir = filepath.Join("/sys/fs/cgroup", path)

@@ -46,6 +46,7 @@ type Node struct {
 
 	listen string // the address at which it listens for peers; "" means PeerAddr
 	binary string
+	group  string // the directory of its control group, or ""
 	flags  []string
 	run    *process
 	starts atomic.Int32
@@ -82,7 +83,7 @@ func (n *Node) Start() error {
 	}
 	defer log.Close()
 	fmt.Fprintf(log, "--- start %d: %s %s\n", n.starts.Add(1), n.binary, strings.Join(n.Args(), " "))
-	command := append(WithSlowSyncs(n.SyncDelay, n.binary), n.Args()...)
+	command := n.inGroup(append(WithSlowSyncs(n.SyncDelay, n.binary), n.Args()...))
 	cmd := exec.Command(command[0], command[1:]...)
 	cmd.Env, cmd.Stdout, cmd.Stderr = append(environ(), n.Env...), log, log
 	cmd.SysProcAttr = child.GroupAttr()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorddb/quord/test/aging"
 	"github.com/quorddb/quord/test/breadth"
+	"github.com/quorddb/quord/test/cold"
 	"github.com/quorddb/quord/test/day"
 	"github.com/quorddb/quord/test/delay"
 	"github.com/quorddb/quord/test/idle"
@@ -33,6 +34,7 @@ var soloGroups = []soloGroup{
 	{"aging", "", aging.Bind},
 	{"balance", "paper.md", labTable("balance").bind},
 	{"claims", "paper.md", labTable("claims").bind},
+	{"cold", "benchmarks.md", cold.Bind},
 	{"day", "benchmarks.md", day.Bind},
 	{"delay", "benchmarks.md", delay.Bind},
 	{"families", "benchmarks.md", families.bind},
