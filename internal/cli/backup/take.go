@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -245,19 +246,25 @@ func (c *cluster) policies(ctx context.Context) (items []byte, err error) {
 	return items, err
 }
 
-// copyTablet copies the snapshot of a tablet, and has it closed.
+// copyTablet copies the snapshot of a tablet, and has it closed. It writes each page while the node reads the next one.
 func (t *taking) copyTablet(ctx context.Context, tablet admin.CutTablet) error {
 	t.files.time = tablet.TimeMillis
+	added := make(chan error, 1)
+	added <- nil
 	for at := (parts.Cursor{}); at.Section != parts.End; {
 		items, next, err := t.readPage(ctx, &tablet, at)
-		if err == nil {
-			err = t.addItems(ctx, items)
-		}
-		if err != nil {
+		if err = cmp.Or(<-added, err); err != nil {
 			return fmt.Errorf("tablet %d: %w", tablet.Slots[0], err)
 		}
 		at = next
-		t.meter.note(t.files.backup.Keys, len(items))
+		go func() {
+			err := t.addItems(ctx, items)
+			t.meter.note(t.files.backup.Keys, len(items))
+			added <- err
+		}()
+	}
+	if err := <-added; err != nil {
+		return fmt.Errorf("tablet %d: %w", tablet.Slots[0], err)
 	}
 	_, err := t.cluster.do(ctx, "QUORD.BACKUP", "CLOSE", t.id, tablet.Slots[0])
 	return err

@@ -1,6 +1,8 @@
 package command
 
 import (
+	"slices"
+
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/parts"
 	"github.com/quorddb/quord/internal/redis/record"
@@ -82,6 +84,7 @@ func (p *page) addKey(key []byte, r *record.Record) bool {
 		p.part.Begin(t.Part, p.at.Part, r.ExpireAt)
 		last := t.NextPart(p.view, key, r, &p.part, &p.at.Within)
 		if p.part.Weight() > 0 { // all fields of a hash may have expired
+			p.makeRoom()
 			p.items = parts.Key{Database: p.at.Section, Name: key, Part: p.part.End(last)}.AppendItem(p.items)
 			p.weight += p.part.Weight()
 		}
@@ -91,6 +94,13 @@ func (p *page) addKey(key []byte, r *record.Record) bool {
 		p.at.Part++
 	}
 	return false
+}
+
+// makeRoom allocates a whole page at once when the page is no longer short. To grow it step by step would copy it five times.
+func (p *page) makeRoom() {
+	if len(p.items) > pageWeight/64 && cap(p.items) < pageWeight {
+		p.items = slices.Grow(p.items, pageWeight+pageWeight/16)
+	}
 }
 
 // evalCut is evaluated to confirm the leader, which replaces the reply (package cut).
