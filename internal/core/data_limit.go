@@ -53,7 +53,7 @@ const staleStatus = 2 * time.Second
 
 func newKeeper(c *Core) *limits.Keeper {
 	return limits.New(limits.Config{
-		Store: c.store, Random: c.rand, Accesses: &c.limit.accesses, Background: c.inBackground, Fail: c.fail,
+		Store: c.store, Random: c.rand, Accesses: &c.limit.accesses, Background: c.inBackground, Fetch: c.fetches.Run, Fail: c.fail,
 		Touch: func(t uint32) { c.touch(c.tablet(t)) },
 		Stored: func() (quota.Size, bool) {
 			all := c.stored() // a new leader may report a tablet before the former one has withdrawn it

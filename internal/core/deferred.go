@@ -29,15 +29,16 @@ type deferredReads struct {
 
 // deferredRead is one deferred read.
 type deferredRead struct {
-	from ident.NodeID
-	m    wire.Request
+	from    ident.NodeID
+	m       wire.Request
+	fetched bool
 }
 
 func (ch *deferredReads) waiting() bool { return len(ch.reads)+len(ch.scans) > 0 }
 
 // deferRead defers a read if this turn's budget is used up, and refuses it as busy if too many are deferred. It reports
 // whether it did either.
-func (c *Core) deferRead(from ident.NodeID, m *wire.Request, commands []request.Command) bool {
+func (c *Core) deferRead(from ident.NodeID, m *wire.Request, commands []request.Command, fetched bool) bool {
 	ch := &c.deferred
 	list := &ch.reads
 	if name := string(commands[0].Args[0]); name == "_scan" || name == layouts.Misplaced {
@@ -51,7 +52,7 @@ func (c *Core) deferRead(from ident.NodeID, m *wire.Request, commands []request.
 	case len(*list) >= maxDeferred:
 		c.out.Add(from, false, wire.Refusal(m.ID, request.QueueFull))
 	default:
-		*list = append(*list, deferredRead{from, *m})
+		*list = append(*list, deferredRead{from, *m, fetched})
 	}
 	return true
 }
@@ -82,6 +83,6 @@ func (c *Core) runFirst(list *[]deferredRead) {
 		*list = nil
 	}
 	if c.members.Live(first.from) { // a disconnected node no longer waits for the answer
-		c.handleRequest(first.from, &first.m)
+		c.handleRequest(first.from, &first.m, first.fetched)
 	}
 }

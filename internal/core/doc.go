@@ -29,6 +29,7 @@
 //	changes           changed keys, for clients that wait for them or have them in a cache
 //	backups           the connection to package cut
 //	deferred          reads from other nodes that were deferred to a later turn
+//	fetch             reads that wait for their cold keys
 //	stored            which replicas have a write on disk, for WAIT
 //	session_token     the token with which a client's session changes its node
 //	data_limit        maxmemory; command_memory is the memory of one command
@@ -88,7 +89,7 @@
 //     node does not lead the tablet.
 //   - a read of a large collection, from another node or without a lease: Core.serveRead (leader.go); Group.Read (reads.go) confirms the leader. Then
 //     Reads.startLongReads (serving/longread, longread.go) gives it to another goroutine; LongRead.End (replica/tablet, long_read.go) answers it.
-//   - a read of cold keys, from another node or without a lease: Service.Read (serving/fetching, fetching.go). Then ColdKeys.Fetch
+//   - a read of cold keys, from another node or without a lease: Core.fetchRemote (fetch.go), Core.fetchOwn (fetch.go). Then ColdKeys.Fetch
 //     (replica/statemachine, cold_keys.go) runs on other goroutines, before Core.serveRead (leader.go).
 //   - a search: Search.Run (serving/gather, gather.go) asks all leaders. Then Replica.Search (serving/indexing, search.go) lets it join the next
 //     round of indexing; Replica.Note (serving/indexing, replica.go) has seen the keys that were changed.

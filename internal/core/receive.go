@@ -24,7 +24,7 @@ func (c *Core) Receive(from ident.NodeID, frame []byte) error {
 		switch m := m.(type) {
 		case *wire.Request:
 			if member || m.Tablet == System {
-				c.handleRequest(from, m)
+				c.handleRequest(from, m, false)
 			} else { // perhaps this node has not heard of a new member; others have
 				leader, _ := c.router.Leader(System)
 				c.members.FetchAdmission(leader)

@@ -81,8 +81,8 @@ func (p *tabletState) refusal(id uint64, o request.Outcome) *wire.Response {
 // maxReplies bounds the replies that have to fit into a frame, in bytes.
 const maxReplies = wire.MaxReplies
 
-// handleRequest handles a request from another node.
-func (c *Core) handleRequest(from ident.NodeID, m *wire.Request) {
+// handleRequest handles a request from another node. fetched is true for a read that has waited for its cold keys.
+func (c *Core) handleRequest(from ident.NodeID, m *wire.Request, fetched bool) {
 	answer := wire.Response{ID: m.ID, Outcome: request.NotLeader}
 	p := c.namedTablet(m.Tablet)
 	if p == nil {
@@ -123,49 +123,32 @@ func (c *Core) handleRequest(from ident.NodeID, m *wire.Request) {
 		c.out.Add(from, false, &answer)
 		return
 	}
-	if !m.Write && m.Tablet != System && c.deferRead(from, m, commands) {
+	if !m.Write && m.Tablet != System && (c.deferRead(from, m, commands, fetched) || !fetched && c.fetchRemote(from, m, p, commands)) {
 		return
 	}
 	w := &remoteWaiter{core: c, node: from, id: m.ID, write: m.Write, tablet: p, merged: router.IsMergedRead(m, commands)}
 	r := tablet.Request{
-		Commands: commands, Waiter: w, Known: m.Known, From: from, Ticket: m.ID, Merged: w.merged, Notes: &w.notes,
+		Commands: commands, Waiter: w, Known: m.Known, From: from, Ticket: m.ID, Merged: w.merged, Notes: &w.notes, Fetched: true,
 		ID: statemachine.RequestID{Node: asker, Boot: m.Boot, Number: m.Number, Low: m.Low}, Copies: m.Copies,
 	}
-	how := remoteRequest{write: m.Write, yields: m.Yields, quorum: quorum, replicas: m.Replicas}
-	if !m.Write && c.fetches.Read(p.group, &r, func(r *tablet.Request) request.Outcome { return c.serveRemote(p, r, how) }) {
-		return
-	}
-	if o := c.serveRemote(p, &r, how); o != request.Accepted {
-		c.out.Add(from, false, p.refusal(m.ID, o))
-	}
-}
-
-// remoteRequest tells how another node wants its request served.
-type remoteRequest struct {
-	write, yields, quorum bool
-	replicas              uint8
-}
-
-// serveRemote serves a request of another node that has passed all checks. Its result is like that of serveRead.
-func (c *Core) serveRemote(p *tabletState, r *tablet.Request, how remoteRequest) (o request.Outcome) {
+	var o request.Outcome
 	switch {
-	case p.group == nil: // it has gone during a fetch
-		o = request.NotLeader
-	case r.Merged && c.long.IsLong(p.group, r.Commands):
+	case r.Merged && c.long.IsLong(p.group, commands):
 		o = request.Unmerged
-	case how.yields && c.waits.MustYield(p.id, r.Commands):
+	case m.Yields && c.waits.MustYield(p.id, commands):
 		o = request.Yielded
-	case how.quorum:
-		o = c.quorums.Start(p.id, how.replicas, r)
-	case how.write:
-		o = c.serveWrite(p, r)
+	case quorum:
+		o = c.quorums.Start(p.id, m.Replicas, &r)
+	case m.Write:
+		o = c.serveWrite(p, &r)
 	default:
-		o = c.serveRead(p, r)
+		o = c.serveRead(p, &r)
 	}
-	if o == request.Accepted && r.Merged {
-		p.usage.requests += uint64(len(r.Commands) - 1)
+	if o != request.Accepted {
+		c.out.Add(from, false, p.refusal(m.ID, o))
+	} else if r.Merged {
+		p.usage.requests += uint64(len(commands) - 1)
 	}
-	return o
 }
 
 // onlyAdmits returns an error unless the commands only ask for the admission of the given node, with a join token if

@@ -33,7 +33,7 @@ func (v routerView) MustYield(t uint32, commands []request.Command) bool {
 
 func (v routerView) Read(t uint32, r tablet.Request) request.Outcome {
 	c, p := v.core, v.core.tablet(t)
-	if c.fetches.Read(p.group, &r, func(r *tablet.Request) request.Outcome { return c.serveRead(p, r) }) {
+	if !r.Fetched && c.fetchOwn(p, &r) {
 		return request.Accepted
 	}
 	return c.serveRead(p, &r)

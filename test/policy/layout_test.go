@@ -164,7 +164,7 @@ var layout = map[string]struct {
 	"internal/serving/census":       {pure, "admin codec ident indexing serving slot tablet wire"},
 	"internal/serving/distance":     {pure, "admin ident links placement registry serving wire"},
 	"internal/serving/lag":          {pure, "admin ident serving tablet wire"},
-	"internal/serving/fetching":     {pure, "request serving statemachine tablet"},
+	"internal/serving/fetching":     {pure, "serving statemachine tablet"},
 	"internal/serving/heavy":        {pure, "ident request serving statemachine tablet"},
 	"internal/serving/limits":       {pure, "admin codec eviction format ident kv policy quota record request slot statemachine tablet"},
 	"internal/serving/mover":        {pure, "command eval fanout format pipeline registry request resp serving slot"},

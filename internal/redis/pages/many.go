@@ -35,6 +35,7 @@ func (t *Tree) GetMany(keys [][]byte, fn func(value []byte, ok bool) bool) (more
 	for level := int(root[0]) - 1; level >= 0; level-- {
 		if level == 0 { // the pages above are few, so most of them are in the processor's cache
 			home.Prefetch(numbers)
+			fetchPages(s.Home, numbers)
 		}
 		for i, key := range keys {
 			var n node

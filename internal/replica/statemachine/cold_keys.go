@@ -56,6 +56,8 @@ const (
 	maxColdKeys = 1 << 14
 	// maxColdArguments bounds those of an entry that is decoded for its keys.
 	maxColdArguments = 8 * maxColdKeys
+	// searchedKeys is what a search counts for, before its keys are known.
+	searchedKeys = 256
 	// A rehearsal has at most rehearsalMemory bytes, because dozens run at once.
 	rehearsalMemory = 1 << 20
 )
@@ -71,9 +73,9 @@ func NewColdKeys(store kv.Reader, m Machine, r *ReadContext) *ColdKeys {
 	return &ColdKeys{store: fetcher, data: data, context: ReadContext{Time: r.Time, MaxValue: r.MaxValue, Databases: r.Databases, Format: r.Format}}
 }
 
-// Len returns the number of jobs that are known before Fetch. If it is 0, Fetch does nothing.
+// Len returns about the number of records and rehearsals. If it is 0, Fetch does nothing.
 func (k *ColdKeys) Len() int {
-	n := len(k.records) + len(k.searches)
+	n := len(k.records) + len(k.searches)*searchedKeys
 	for i := range k.rehearsals {
 		n += int(one(k.rehearsals[i].wanted))
 	}

@@ -38,8 +38,9 @@ type fetches struct {
 	// The entries up to ready do not wait. Those up to begun belong to one of under, and later ones wait for a fetch of their own.
 	ready, begun uint64
 	under        []*fetch // in the order of the log
-	// examined is the last entry whose keys were looked at. Entries that are not examined when they are applied get a fetch then.
-	examined uint64
+	// The keys of the entries after skipped, up to examined, were looked at when they were appended. Other entries get a fetch when they
+	// are applied, and the last one of these is waitedFor.
+	skipped, examined, waitedFor uint64
 	// appended tells the library that the log has all entries up to some index. It is nil when the library has heard all of that.
 	appended *pb.Message
 }
@@ -78,7 +79,7 @@ func (g *Group) entriesMayWait() bool {
 
 // replace notes that the log has new entries from an index on.
 func (f *fetches) replace(first uint64) {
-	f.ready, f.examined = min(f.ready, first-1), min(f.examined, first-1)
+	f.ready, f.skipped, f.examined = min(f.ready, first-1), min(f.skipped, first-1), min(f.examined, first-1)
 	if first <= f.begun {
 		f.begun, f.under = f.ready, nil
 	}
@@ -110,6 +111,9 @@ func (g *Group) beginFetch() {
 	if keys == nil || f.begun < g.log.tailStart() {
 		f.begun = g.log.last
 	} else {
+		if f.examined != f.begun {
+			f.skipped = f.begun
+		}
 		f.begun += uint64(addEntries(keys, g.log.tail[f.begun-g.log.tailStart():]))
 		f.examined = f.begun
 	}
@@ -166,11 +170,11 @@ func (f *fetches) behind(l *raftLog) bool {
 // that could not wait, such as those of a replay.
 func (g *Group) fetchNow() {
 	f, next := &g.fetches, g.work.applying
-	if next[0].GetIndex() <= f.examined {
+	if index := next[0].GetIndex(); f.skipped < index && index <= f.examined || index <= f.waitedFor {
 		return
 	}
 	if keys := g.ColdKeys(); keys != nil {
-		f.examined = next[addEntries(keys, next)-1].GetIndex()
+		f.waitedFor = next[addEntries(keys, next)-1].GetIndex()
 		g.cfg.Fetcher.Wait(keys)
 	}
 }

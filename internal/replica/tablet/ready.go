@@ -37,6 +37,7 @@ func (g *Group) Ready(t *Turn) error {
 	if err := g.inflow.release(g, t.Now); err != nil {
 		return err
 	}
+	g.inflow.released = 0
 	if g.retention.floor.idle {
 		t.Write.Log = g.appendTruncation(t.Write.Log)
 	}

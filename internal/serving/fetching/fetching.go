@@ -5,7 +5,7 @@
 // it fails, is refused or hangs, the evaluation reads for itself. A disk that hangs therefore stops the worker as it would without fetches,
 // and other replicas take over.
 //
-// Package tablet decides when entries wait. This package bounds the fetches of a node, and lets reads wait for theirs.
+// Package tablet decides when entries wait, and package core when reads do. This package bounds the fetches of a node.
 //
 // Concurrency: Only the worker calls a Service, except for Wait. The package is pure.
 package fetching
@@ -15,7 +15,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/serving"
@@ -24,6 +23,9 @@ import (
 const (
 	// maxRunning bounds the fetches that have a goroutine. The store has further ones, which help them.
 	maxRunning = 64
+	// maxRunningKeys bounds their keys, so that they do not displace each other from the caches. More would not reach the disk sooner. The
+	// store bounds the bytes of each fetch, so largeFetches of any size may run at once.
+	maxRunningKeys, largeFetches = 512, 4
 	// MaxWaiting bounds the keys of the fetches that wait for a goroutine, and maxReadBytes the commands of all reads that wait.
 	MaxWaiting   = 1 << 16
 	maxReadBytes = 8 << 20
@@ -38,10 +40,10 @@ type Service struct {
 	// InBackground is false if the node has no other goroutines. Then nothing waits for a fetch.
 	InBackground bool
 
-	running, waiting []*fetch
-	waitingKeys      int
-	readBytes        int
-	checkAt          time.Duration // when Tick looks for fetches that hang
+	running, waiting         []*fetch
+	runningKeys, waitingKeys int
+	readBytes                int
+	checkAt                  time.Duration // when Tick looks for fetches that hang
 
 	fetched uint64
 	waited  atomic.Uint64
@@ -78,7 +80,7 @@ func (s *Service) Wait(keys *statemachine.ColdKeys) {
 
 // Start implements tablet.Fetcher.
 func (s *Service) Start(g *tablet.Group, keys *statemachine.ColdKeys, done func()) bool {
-	return s.start(keys, func() {
+	return s.Run(keys, func() {
 		if s.Node.Replica(g.Tablet()) == g {
 			done()
 			s.Node.Touch(g.Tablet())
@@ -86,37 +88,17 @@ func (s *Service) Start(g *tablet.Group, keys *statemachine.ColdKeys, done func(
 	})
 }
 
-// Read fetches the keys of a read, and reports whether the read has to wait for that. If so, it passes the read to serve afterwards, with
-// Fetched set, and its waiter receives any other result than request.Accepted. g may be nil.
-func (s *Service) Read(g *tablet.Group, r *tablet.Request, serve func(*tablet.Request) request.Outcome) (waits bool) {
-	if g == nil || r.Fetched || !s.InBackground {
+// StartRead is like Run for a read whose commands take some bytes.
+func (s *Service) StartRead(keys *statemachine.ColdKeys, bytes int, done func()) bool {
+	if s.readBytes > maxReadBytes || !s.Run(keys, func() { s.readBytes -= bytes; done() }) {
 		return false
 	}
-	keys := g.ColdKeys()
-	if keys == nil {
-		return false
-	}
-	if keys.Add(r.Commands); keys.Len() == 0 || s.readBytes > maxReadBytes {
-		return false
-	}
-	keys.Detach()
-	later, size := *r, 0
-	later.Commands, size = request.Clone(r.Commands) // if the request ends meanwhile, its sender may use their memory again
-	later.Fetched = true
-	waits = s.start(keys, func() {
-		s.readBytes -= size
-		if o := serve(&later); o != request.Accepted {
-			later.Waiter.Ended(o, nil)
-		}
-	})
-	if waits {
-		s.readBytes += size
-	}
-	return waits
+	s.readBytes += bytes
+	return true
 }
 
-// start begins a fetch or queues it, and reports whether it did.
-func (s *Service) start(keys *statemachine.ColdKeys, done func()) bool {
+// Run begins a fetch or queues it, and reports whether it did. If so, it calls done in a later event.
+func (s *Service) Run(keys *statemachine.ColdKeys, done func()) bool {
 	if !s.InBackground || s.waitingKeys+keys.Len() > MaxWaiting || s.allHang() {
 		return false
 	}
@@ -126,15 +108,21 @@ func (s *Service) start(keys *statemachine.ColdKeys, done func()) bool {
 	return true
 }
 
+// hasRoom reports whether another fetch may begin.
+func (s *Service) hasRoom() bool {
+	return len(s.running) < maxRunning && s.runningKeys < maxRunningKeys
+}
+
 func (s *Service) startWaiting() {
-	for len(s.running) < maxRunning && len(s.waiting) > 0 {
+	for s.hasRoom() && len(s.waiting) > 0 {
 		if len(s.running) == 0 {
 			s.checkAt = s.Node.Now + checkEvery
 		}
 		f := s.takeWaiting()
-		f.since, s.running = s.Node.Now, append(s.running, f)
+		counted := min(f.size, maxRunningKeys/largeFetches)
+		f.since, s.running, s.runningKeys = s.Node.Now, append(s.running, f), s.runningKeys+counted
 		s.Node.Background(f.keys.Fetch, func() {
-			s.fetched += f.keys.Reads()
+			s.fetched, s.runningKeys = s.fetched+f.keys.Reads(), s.runningKeys-counted
 			s.running = slices.DeleteFunc(s.running, func(other *fetch) bool { return other == f })
 			s.startWaiting()
 			f.release()
@@ -149,9 +137,9 @@ func (s *Service) takeWaiting() *fetch {
 	return f
 }
 
-// allHang reports whether fetches that hang have all goroutines.
+// allHang reports whether fetches that hang leave no room for others.
 func (s *Service) allHang() bool {
-	return len(s.running) == maxRunning && !slices.ContainsFunc(s.running, func(f *fetch) bool { return f.done != nil })
+	return !s.hasRoom() && !slices.ContainsFunc(s.running, func(f *fetch) bool { return f.done != nil })
 }
 
 // Tick implements serving.Service. It ends the waits for fetches that hang.

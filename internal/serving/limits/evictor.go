@@ -196,8 +196,7 @@ func (k *Keeper) fetch(e *evictor) bool {
 	if e.pool.Upcoming(&e.search, e.part, keys.AddStored); keys.Len() == 0 {
 		return false
 	}
-	e.fetching = true
-	k.cfg.Background(keys.Fetch, func() { e.fetching, e.fetchedAt, k.due = false, k.now, k.now })
+	e.fetching = k.cfg.Fetch(keys, func() { e.fetching, e.fetchedAt, k.due = false, k.now, k.now })
 	return e.fetching
 }
 

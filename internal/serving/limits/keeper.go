@@ -15,6 +15,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/eviction"
 	"github.com/quorddb/quord/internal/redis/quota"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
@@ -32,6 +33,8 @@ type Config struct {
 	ReportWithin func(time.Duration)
 	// Background calls read on any goroutine, and then done on the worker.
 	Background func(read, done func())
+	// Fetch fetches cold keys in the background, and reports whether it does. It then calls done on the worker.
+	Fetch func(keys *statemachine.ColdKeys, done func()) bool
 	// Fail stops the node, whose store cannot be read.
 	Fail func(error)
 }

@@ -2,10 +2,11 @@ package kv
 
 import "errors"
 
-// ErrFetchFull is returned by the reads of a Fetch that has read as much as the caches are sure to keep.
+// ErrFetchFull is returned by the reads of a Fetch that has read as much as the caches are sure to keep, and for a value that they
+// would not keep.
 var ErrFetchFull = errors.New("kv: the fetch has read its share of the caches")
 
-// Fetcher is a Store whose lookups may wait for a disk, and that can wait for many of them at once. Its methods only fill caches, and have
+// Fetcher is a Reader whose lookups may wait for a disk, and that can wait for many of them at once. Its methods only fill caches, and have
 // no effect but on speed. Any goroutine may call them.
 type Fetcher interface {
 	// Cold reports whether many recent lookups have waited for the disk. Otherwise a Fetch costs more than it saves.
@@ -17,8 +18,11 @@ type Fetcher interface {
 	Fetch(jobs int, job func(state Reader, i int))
 }
 
-// ColdFetcher returns r as a Fetcher if it is one and is Cold, and otherwise nil.
+// ColdFetcher returns r as a Fetcher if it is one and is Cold, and otherwise nil. A View has the Fetcher of its Store.
 func ColdFetcher(r Reader) Fetcher {
+	if v, ok := r.(*View); ok {
+		r = v.Store
+	}
 	if f, ok := r.(Fetcher); ok && f.Cold() {
 		return f
 	}

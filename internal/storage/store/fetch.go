@@ -7,7 +7,7 @@ import (
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
-var _ kv.Fetcher = (*Store)(nil)
+var _, _ kv.Fetcher = (*Store)(nil), (*snapshot)(nil)
 
 // coldness tells whether lookups wait for the disk often enough to fetch keys ahead. Each such lookup raises it, and all others lower
 // it. So the store is cold while more than one in 32 lookups in Pebble waits, and more than one in a thousand of all keys. A store
@@ -23,6 +23,17 @@ const (
 	coldPoints, maxPoints = 8 * waitedPoints, 72 * waitedPoints
 )
 
+func (c *coldness) is() bool { return c.points.Load() > coldPoints }
+
+// note counts a lookup in Pebble.
+func (c *coldness) note(took time.Duration) {
+	if took < diskLookup {
+		c.add(quickPoints)
+	} else {
+		c.add(waitedPoints)
+	}
+}
+
 func (c *coldness) add(points int32) {
 	before := c.points.Load()
 	if after := min(max(before+points, 0), maxPoints); after != before {
@@ -31,7 +42,7 @@ func (c *coldness) add(points int32) {
 }
 
 // Cold implements kv.Fetcher.
-func (s *Store) Cold() bool { return s.lookup.cold.points.Load() > coldPoints && s.valueCache != nil }
+func (s *Store) Cold() bool { return s.lookup.cold.is() && s.valueCache != nil }
 
 // Cached implements kv.Fetcher.
 func (s *Store) Cached(key []byte) (value []byte, ok bool) {
@@ -47,51 +58,91 @@ func (s *Store) Cached(key []byte) (value []byte, ok bool) {
 // fetchesPerCache is the number of full fetches that the cache of values has room for.
 const fetchesPerCache = 16
 
+// longestFetched returns the length of the longest value that a fetch reads. Dozens of readers must not each load a longer one.
+func (s *Store) longestFetched() int {
+	if s.valueCache == nil {
+		return maxCachedValue
+	}
+	return s.valueCache.maxValue
+}
+
 // Fetch implements kv.Fetcher.
 func (s *Store) Fetch(jobs int, job func(state kv.Reader, i int)) {
-	if jobs == 0 || !s.reads.enter() {
+	if jobs == 0 {
+		return
+	}
+	if state, err := s.snapshot(); err == nil {
+		defer state.Close() // nothing depends on the reads
+		(&fetch{snapshot: state, forStore: true}).run(jobs, job)
+	}
+}
+
+// Cold implements kv.Fetcher.
+func (r *snapshot) Cold() bool { return r.store.coldSnapshots.is() }
+
+// Cached implements kv.Fetcher. A snapshot does not use the cache of values.
+func (r *snapshot) Cached(key []byte) (value []byte, ok bool) { return r.above.get(key, r.number) }
+
+// Fetch implements kv.Fetcher.
+func (r *snapshot) Fetch(jobs int, job func(state kv.Reader, i int)) {
+	if jobs > 0 {
+		(&fetch{snapshot: r}).run(jobs, job)
+	}
+}
+
+// fetch is the state that the jobs of a Fetch read.
+type fetch struct {
+	snapshot *snapshot
+	forStore bool         // it fills the cache of values too, and not only that of blocks
+	room     atomic.Int64 // bytes that it may still read from Pebble
+}
+
+func (f *fetch) run(jobs int, job func(state kv.Reader, i int)) {
+	s := f.snapshot.store
+	if !f.snapshot.enter() {
 		return
 	}
 	defer s.reads.leave()
 	if s.cfg.BeforeSlowRead != nil {
 		s.cfg.BeforeSlowRead()
 	}
-	state, err := s.snapshot()
-	if err != nil {
-		return
-	}
-	defer state.Close() // nothing depends on the reads
-	f := &fetch{snapshot: state}
 	f.room.Store(s.cfg.ValueCacheBytes / fetchesPerCache)
 	s.readers.run(jobs, func(i int) { job(f, i) })
 }
 
-// fetch is the state that the jobs of a Fetch read. Unlike other snapshots, it fills the cache of values.
-type fetch struct {
-	snapshot *snapshot
-	room     atomic.Int64 // bytes that it may still read from Pebble
-}
-
-func (f *fetch) Get(key []byte) ([]byte, error) {
+func (f *fetch) Get(key []byte) (value []byte, err error) {
 	s, moment := f.snapshot.store, f.snapshot.number
-	if value, ok := f.snapshot.above.get(key, moment); ok {
-		if value == nil {
-			return nil, kv.ErrNotFound
-		}
+	value, cached := f.snapshot.above.get(key, moment)
+	switch {
+	case cached && value == nil:
+		return nil, kv.ErrNotFound
+	case cached:
 		return value, nil
+	case f.forStore:
+		value, cached = s.valueCache.peek(key)
 	}
-	value, cached := s.valueCache.peek(key)
-	var err error
 	if !cached {
-		if f.room.Load() <= 0 {
-			return nil, kv.ErrFetchFull
-		}
-		value, err = s.getFlushed(key, byFetch)
-		f.room.Add(-int64(len(key) + len(value)))
+		value, err = f.load(key)
 	}
-	if s.pebbleVersion.Load() > moment { // as in GetAt
+	if f.forStore && s.pebbleVersion.Load() > moment { // as in GetAt
 		return nil, kv.ErrStaleVersion
 	}
+	return value, err
+}
+
+// load reads a value from Pebble, if the fetch has room.
+func (f *fetch) load(key []byte) (value []byte, err error) {
+	switch s := f.snapshot.store; {
+	case f.room.Load() <= 0:
+		return nil, kv.ErrFetchFull
+	case f.forStore:
+		value, err = s.getFlushed(key, byFetch)
+	default:
+		begun := time.Now()
+		value, err = getFiltered(f.snapshot.snap, key, s.longestFetched())
+		s.coldSnapshots.note(time.Since(begun))
+	}
+	f.room.Add(-int64(len(key) + len(value)))
 	return value, err
 }
 
@@ -124,7 +175,7 @@ const (
 	byWorker asker = iota
 	// byClient is a caller of GetAt.
 	byClient
-	// byFetch is one of dozens of jobs, so it reads a long value only when it has its turn.
+	// byFetch is a job of a Fetch.
 	byFetch
 )
 
@@ -134,12 +185,12 @@ func (s *Store) DiskWaits() uint64 { return s.counts.waits.Load() }
 // noteLookup records how long a lookup in Pebble took.
 func (s *Store) noteLookup(by asker, took time.Duration) {
 	s.lookup.note(took)
-	if took < diskLookup {
-		s.lookup.cold.add(quickPoints)
+	s.lookup.cold.note(took)
+	if by != byWorker || took < diskLookup {
 		return
 	}
-	s.lookup.cold.add(waitedPoints)
-	if by == byWorker && s.Cold() {
+	s.lookup.cold.add(waitedPoints) // once more, because the worker can only wait for one read after the other
+	if s.Cold() {
 		s.counts.waits.Add(1)
 	}
 }

@@ -85,27 +85,26 @@ func TestAFetchLeavesRoomForOthers(t *testing.T) {
 	}
 }
 
-// Dozens of readers must not each load a long value at once.
-func TestAFetchTakesTurnsForLongValues(t *testing.T) {
-	s := newFetched(t, 1, 100<<10)
-	for range maxLongReads {
-		s.longReads <- struct{}{}
-	}
-	ended := make(chan int)
-	go s.Fetch(1, func(state kv.Reader, _ int) {
-		value, _ := state.Get(fetchedKey(0))
-		ended <- len(value)
-	})
-	for !s.valueCache.maybeLong(hashOf(fetchedKey(0))) {
-		select {
-		case <-ended:
-			t.Fatal("a long value was read while others had the turn")
-		case <-time.After(time.Millisecond):
+// Dozens of readers must not each load a long value at once, neither for the store nor for a snapshot. A snapshot's fetch
+// leaves the cache of values to others.
+func TestAFetchLeavesOutLongValues(t *testing.T) {
+	for _, size := range []int{1000, 100 << 10} {
+		s := newFetched(t, 1, size)
+		old, err := s.snapshot()
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
-	<-s.longReads
-	if n := <-ended; n != 100<<10 {
-		t.Errorf("the value has %d bytes", n)
+		for _, f := range []kv.Fetcher{old, s} {
+			if _, cached := s.Cached(fetchedKey(0)); cached {
+				t.Errorf("the value of %d bytes is in the cache before the store has fetched it", size)
+			}
+			f.Fetch(1, func(state kv.Reader, _ int) {
+				value, err := state.Get(fetchedKey(0))
+				if long := size > maxCachedValue; long != errors.Is(err, kv.ErrFetchFull) || !long && len(value) != size {
+					t.Errorf("%T has fetched %d of %d bytes: %v", f, len(value), size, err)
+				}
+			})
+		}
 	}
 }
 

@@ -41,10 +41,7 @@ const maxAbsent = 32
 // filters reports whether the next lookup uses the filters of the last level.
 func (l *lookup) filters() bool { return l.absent.Load() >= maxAbsent/2 }
 
-// errLongValue means that a value is longer than the caller wants.
-var errLongValue = errors.New("store: a long value")
-
-// get returns the value of a key. If that is longer than longest, it returns errLongValue without reading the blob file.
+// get returns the value of a key. If that is longer than longest, it returns kv.ErrFetchFull without reading the blob file.
 func (l *lookup) get(db *pebble.DB, key []byte, longest int) (value []byte, err error) {
 	if l.filters() || longest < math.MaxInt {
 		value, err = getFiltered(db, key, longest)
@@ -62,7 +59,7 @@ func (l *lookup) get(db *pebble.DB, key []byte, longest int) (value []byte, err 
 }
 
 // getFiltered is like lookup.get. It is faster than get if the key does not exist.
-func getFiltered(db *pebble.DB, key []byte, longest int) (value []byte, err error) {
+func getFiltered(db pebble.Reader, key []byte, longest int) (value []byte, err error) {
 	it, err := db.NewIter(&pebble.IterOptions{UseL6Filters: true})
 	if err != nil {
 		return nil, readError("get", err)
@@ -91,7 +88,7 @@ func getFiltered(db *pebble.DB, key []byte, longest int) (value []byte, err erro
 		return nil, kv.ErrNotFound
 	}
 	if long {
-		return nil, errLongValue
+		return nil, kv.ErrFetchFull
 	}
 	return value, nil
 }
