@@ -277,8 +277,8 @@ cross: ## builds the release for all systems and processors, into bin/cross
 	@$(MAKE) --no-print-directory dist OUT=bin/cross
 
 .PHONY: job
-job: packages ## the main job alone, with its report (UPGRADE=1: on a cluster of the last release, upgraded meanwhile; ROUND_TRIP=30ms: with far nodes)
-	go -C test test -timeout 15m -count 1 -v $(if $(UPGRADE),-tags soak -run OnUpgradedCluster,-run 'TestMainJob$$') ./e2e $(if $(ROUND_TRIP),-round-trip $(ROUND_TRIP))
+job: packages ## the main job alone, with its report (UPGRADE=1: on a cluster of the last release, upgraded meanwhile; ROUND_TRIP=30ms: with far nodes; SLOW_DISK=1: on a slow disk, as root)
+	go -C test test -timeout 15m -count 1 -v $(if $(UPGRADE),-tags soak -run OnUpgradedCluster,$(if $(SLOW_DISK),-tags soak -run OnASlowDisk,-run 'TestMainJob$$')) ./e2e $(if $(ROUND_TRIP),-round-trip $(ROUND_TRIP))
 
 .PHONY: lint
 lint: ## gofumpt, go vet, staticcheck, types for macOS; eslint and tsc for the console

@@ -39,6 +39,7 @@ type worldVerb struct {
 	until     time.Duration // end of the plan
 	roundTrip time.Duration
 	regions   bool
+	cold      bool
 	replay    string // the flags besides the seed that are needed to repeat the run
 }
 
@@ -80,6 +81,7 @@ func (a *app) world(ctx context.Context, args []string) error {
 	f.Int64Var(&v.opts.Bandwidth, "bandwidth", 0, "bytes a second that each way between two machines carries, 0 for any number")
 	f.DurationVar(&v.roundTrip, "round-trip", 0, "the round trip between any two machines; beyond 250ms, requests get 20 times as long")
 	f.BoolVar(&v.regions, "regions", false, "the machines are in three regions, and only the slow links to the third one have the whole --round-trip")
+	f.BoolVar(&v.cold, "cold", false, "most keys are not in memory, so entries and reads wait for their fetches")
 	f.StringVar(&v.only, "only", "", "only these faults of the seed's plan, the first being 0, with commas between them; or none")
 	f.DurationVar(&v.until, "until", 0, "end the plan that --minutes draws after so long")
 	f.BoolVar(&v.first, "stop-at-first", false, "stop at the first seed that fails")
@@ -96,6 +98,9 @@ func (a *app) world(ctx context.Context, args []string) error {
 	}
 	v.replay = given(f)
 	v.opts.Config = v.opts.Config.Apart(v.roundTrip, v.regions)
+	if v.cold {
+		v.opts.Adjust = sim.ColdDisks
+	}
 	return v.run(ctx)
 }
 
@@ -111,7 +116,7 @@ fewest faults that still lead to it, and the exit code is 1.
 // given returns the given flags that affect a run, besides the seed.
 func given(flags *pflag.FlagSet) string {
 	var b strings.Builder
-	for _, name := range []string{"nodes", "together", "minutes", "faults", "replicas", "tablets", "unequal", "split-at", "zones", "replace-after", "clients", "think", "batch", "collections", "copies", "pipelines", "transactions", "carts", "searchers", "scanners", "upgrade", "attackers", "subscribers", "value-bytes", "fill", "fleeting", "bandwidth", "round-trip", "regions"} {
+	for _, name := range []string{"nodes", "together", "minutes", "faults", "replicas", "tablets", "unequal", "split-at", "zones", "replace-after", "clients", "think", "batch", "collections", "copies", "pipelines", "transactions", "carts", "searchers", "scanners", "upgrade", "attackers", "subscribers", "value-bytes", "fill", "fleeting", "bandwidth", "round-trip", "regions", "cold"} {
 		if f := flags.Lookup(name); f.Changed && f.Value.Type() == "bool" {
 			fmt.Fprintf(&b, " --%s=%s", name, f.Value)
 		} else if f.Changed {

@@ -29,7 +29,7 @@
 //	changes           changed keys, for clients that wait for them or have them in a cache
 //	backups           the connection to package cut
 //	deferred          reads from other nodes that were deferred to a later turn
-//	fetch             reads that wait for their cold keys
+//	fetch             reads that wait for their cold keys, and the warning of a disk that limits writes
 //	stored            which replicas have a write on disk, for WAIT
 //	session_token     the token with which a client's session changes its node
 //	data_limit        maxmemory; command_memory is the memory of one command

@@ -1,6 +1,10 @@
 package core
 
 import (
+	"fmt"
+	"math/bits"
+
+	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/redis/eval"
@@ -52,4 +56,15 @@ func (c *Core) fetchOwn(p *tabletState, r *tablet.Request) bool {
 			later.Waiter.Ended(o, nil)
 		}
 	})
+}
+
+// diskBound reports whether the writes of a tablet have lately waited for fetches most of the time.
+func (p *tabletState) diskBound() bool { return bits.OnesCount8(p.usage.awaitedDisk) > 4 }
+
+// explainDiskBound warns if reads of a node's disk limit some of the tablets that it leads.
+func explainDiskBound(out *admin.Status, node string, tablets uint64) {
+	if tablets > 0 {
+		out.Warnings = append(out.Warnings, fmt.Sprintf("the disk of %s limits the writes of %s, which wait for their old values: more memory, or a disk with more reads a second, would help",
+			node, plural(int(tablets), "tablet", "tablets")))
+	}
 }

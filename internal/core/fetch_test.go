@@ -201,3 +201,25 @@ func TestAnEntryWaitsForItsFetch(t *testing.T) {
 		}
 	}
 }
+
+// Every node's status names a disk that limits a tablet, and only as long as it does.
+func TestTheStatusNamesADiskThatLimitsWrites(t *testing.T) {
+	w := newColdWorld(t, 3)
+	n := w.Leader(0)
+	warns := func() bool {
+		return slices.ContainsFunc(w.Follower(0).Core().StatusInfo().Warnings, func(s string) bool { return strings.Contains(s, "limits the writes of 1 tablet") })
+	}
+	for _, slow := range []bool{false, true, false} {
+		w.stores[n].hangs = slow
+		for range 16 {
+			w.stores[n].forget()
+			w.must(n, "INCR", key(0))
+			if !slow {
+				w.run(time.Second)
+			}
+		}
+		if warns() != slow {
+			t.Errorf("the disk is slow: %v; the status warns: %v", slow, !slow)
+		}
+	}
+}

@@ -143,6 +143,9 @@ func (c *Core) ownStatus() wire.NodeStatus {
 		if pl.oversized {
 			p.Oversized++
 		}
+		if pl.diskBound() {
+			p.DiskBound++
+		}
 		p.Leads++
 		p.Rejected.Add(wire.Rejected(g.Rejected()))
 		if g.Format() >= c.Format() {
@@ -257,6 +260,7 @@ func (c *Core) StatusInfo() admin.Status {
 		empty.add(&m, &p)
 		distances.Add(m.ID, &p)
 		search.Add(m.ID, p.Search, c.advice.Describe)
+		explainDiskBound(&out, c.advice.Describe(m.ID), p.DiskBound)
 		addHints(&out, m.ID.Short(), p.Hints)
 		if users := c.members.Registry().Users().Revision; c.members.MayLack(&m, users) {
 			out.Warnings = append(out.Warnings, fmt.Sprintf("%s has not confirmed the users of revision %d: it may still accept older passwords and rights", c.advice.Describe(m.ID), users))

@@ -30,6 +30,8 @@ type usage struct {
 	// when it began to be growth.MostBusy or more, or 0.
 	processor float64
 	busySince time.Duration
+	// awaitedDisk has a bit for each of the last eight calls. It is set if committed entries waited for their fetch then.
+	awaitedDisk uint8
 	// loadedSince is when the reads and writes began to be worth spreading over further nodes, or 0.
 	loadedSince time.Duration
 }
@@ -66,6 +68,9 @@ func (c *Core) measureUsage() {
 		u, applied := &p.usage, uint64(0)
 		if p.group != nil {
 			applied = p.group.Applied()
+		}
+		if u.awaitedDisk <<= 1; p.group != nil && p.group.AwaitsDisk() {
+			u.awaitedDisk |= 1
 		}
 		found, missed := p.reads.Lookups().Load()
 		u.reads, u.writes, u.work = perSecond(found+missed-u.lastRead), perSecond(u.written-u.lastWritten), u.requests-u.lastRequests

@@ -34,7 +34,7 @@
 //
 // The parts, a file each:
 //   - world and event_queue: the events, in order of time; chance: the random generators
-//   - machine, disk: a computer with clocks, a disk and power
+//   - machine, disk: a computer with clocks, a disk and power; cold: a disk whose reads take time
 //   - process: a node that runs on a machine: its turns, and its waits for the disk
 //   - network: connections, frames, partitions; distance: round trips, bandwidths and lanes; keepalive: when a silent connection ends; traffic: counts of frames
 //   - large: a cluster that begins with hundreds of nodes; scale: what their number costs

@@ -119,7 +119,7 @@ func (r *run) try(ctx context.Context, s dataSet) (err error) {
 		err = errors.Join(err, t.cluster.Remove())
 	}()
 	if err = t.cluster.StartAll(ctx); err == nil {
-		err = t.findLeader(ctx)
+		err = errors.Join(t.cluster.Do(ctx, t.cluster.Nodes[0], "set", "split", "never"), t.findLeader(ctx))
 	}
 	if err == nil {
 		err = s.measure(t, ctx)

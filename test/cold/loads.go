@@ -169,7 +169,7 @@ func (t *trial) replicas(ctx context.Context) error {
 		}
 		for {
 			held, err := t.cluster.Metric(ctx, "quord_tablets_held")
-			if err != nil || int(held) == replicas {
+			if err != nil || int(held) >= replicas {
 				return err
 			}
 			if err := workload.Sleep(ctx, 250*time.Millisecond); err != nil {
@@ -177,7 +177,10 @@ func (t *trial) replicas(ctx context.Context) error {
 			}
 		}
 	}
-	if err := errors.Join(t.whole("The copy for a new replica", func() error { return grow(2) }), grow(3)); err != nil {
+	if err := t.whole("The copy for a new replica", func() error { return grow(2) }); err != nil {
+		return err
+	}
+	if err := grow(3); err != nil {
 		return err
 	}
 	if _, err := t.cluster.WaitHealthy(ctx, t.leader, func(admin.Status) bool { return true }); err != nil {

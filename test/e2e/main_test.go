@@ -78,13 +78,16 @@ func (j *job) run(load func()) {
 }
 
 // newJob starts the cluster, with the binary of an earlier commit if release is not empty.
-func newJob(t *testing.T, release string) *job {
+func newJob(t *testing.T, release string) *job { return newJobIn(t, release, "") }
+
+// newJobIn is like newJob with the cluster in a directory, unless that is empty.
+func newJobIn(t *testing.T, release, dir string) *job {
 	j := &job{T: t, report: newReport(t)}
 	goroot, err := exec.Command("go", "env", "GOROOT").Output()
 	must(t, err)
 	j.files, err = workload.NewFiles(filepath.Join(strings.TrimSpace(string(goroot)), "src"), "go/src/", ".go", "cmd")
 	must(t, err)
-	cfg := cluster.Config{Nodes: 5, Tablets: 256, ReplaceAfter: replaceAfter, Release: release}
+	cfg := cluster.Config{Nodes: 5, Tablets: 256, ReplaceAfter: replaceAfter, Release: release, In: dir}
 	if *jobRoundTrip > 0 {
 		cfg.Paths = cluster.Evenly(*jobRoundTrip, 0)
 	}

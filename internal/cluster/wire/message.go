@@ -215,6 +215,8 @@ type NodeStatus struct {
 
 	// Links holds the node's links to close members, the longest first.
 	Links []Link
+	// DiskBound counts the tablets led by the node whose writes mostly wait for reads of its disk.
+	DiskBound uint64
 }
 
 // Collection describes a list, hash, set, sorted set or stream.
@@ -435,7 +437,7 @@ func (m *NodeStatus) append(b []byte) []byte {
 	b = m.Rejected.append(m.Hints.append(binary.AppendUvarint(binary.AppendUvarint(b, m.PlainClients), m.PlainSeen)))
 	b = m.Growth.append(binary.AppendUvarint(b, m.Transactions.Independent))
 	b = codec.AppendBlob(binary.AppendUvarint(codec.AppendBlob(b, m.Limits), m.History), m.Search)
-	return appendLinks(b, m.Links)
+	return binary.AppendUvarint(appendLinks(b, m.Links), m.DiskBound)
 }
 
 func (m *Registry) append(b []byte) []byte { return append(b, m.Encoded...) }
@@ -635,6 +637,7 @@ func decode(kind Kind, body []byte) (any, error) {
 		}
 		if len(r.Rest()) > 0 {
 			p.Links = decodeLinks(&r)
+			p.DiskBound = r.Uvarint()
 		}
 		m = p
 	case KindRegistryRequest:
