@@ -82,7 +82,7 @@ test: stages ## all tests in their short form, and three real nodes of which one
 SHORT = $(GOTEST) -short -timeout 1h -toolexec 'env GOGC=off GOMEMLIMIT=1GiB'
 
 # `make check` runs the tests of these packages. Only they need gRPC, etcd, more Redis clients, and the libraries for packages and for types.
-NOT_SHORT := /(test/(e2e|peers)|tools/(dist|typecheck))$$
+NOT_SHORT := /(test/(centrifuge|e2e|peers)|tools/(dist|typecheck))$$
 
 # With -trimpath, the build cache tells a main module from the same code as a dependency. In a workspace all modules are main ones, so
 # Quord is not compiled a second time for test, examples and lab.

@@ -71,6 +71,7 @@ func (a *app) world(ctx context.Context, args []string) error {
 	f.IntVar(&v.opts.Shoppers, "carts", 0, "clients of an always-writable keyspace; not with --upgrade")
 	f.IntVar(&v.opts.Searchers, "searchers", 0, "clients that write indexed keys and search them; not with --upgrade")
 	f.IntVar(&v.opts.Scanners, "scanners", 0, "clients of the commands on all keys, such as SCAN and DBSIZE, and workers that wait for jobs")
+	f.IntVar(&v.opts.Announcers, "announcers", 0, "clients whose scripts and transactions publish messages; not with --upgrade")
 	f.BoolVar(&v.opts.Feed, "feed", false, "history is on, and a reader replays all changes; not with --upgrade")
 	f.BoolVar(&v.opts.Upgrade, "upgrade", false, "the cluster begins in format 1, and an operator raises it among the faults")
 	f.IntVar(&v.opts.Attackers, "attackers", 0, "clients that send the most expensive commands there are")
@@ -116,7 +117,7 @@ fewest faults that still lead to it, and the exit code is 1.
 // given returns the given flags that affect a run, besides the seed.
 func given(flags *pflag.FlagSet) string {
 	var b strings.Builder
-	for _, name := range []string{"nodes", "together", "minutes", "faults", "replicas", "tablets", "unequal", "split-at", "zones", "replace-after", "clients", "think", "batch", "collections", "copies", "pipelines", "transactions", "carts", "searchers", "scanners", "upgrade", "attackers", "subscribers", "value-bytes", "fill", "fleeting", "bandwidth", "round-trip", "regions", "cold"} {
+	for _, name := range []string{"nodes", "together", "minutes", "faults", "replicas", "tablets", "unequal", "split-at", "zones", "replace-after", "clients", "think", "batch", "collections", "copies", "pipelines", "transactions", "carts", "searchers", "scanners", "announcers", "upgrade", "attackers", "subscribers", "value-bytes", "fill", "fleeting", "bandwidth", "round-trip", "regions", "cold"} {
 		if f := flags.Lookup(name); f.Changed && f.Value.Type() == "bool" {
 			fmt.Fprintf(&b, " --%s=%s", name, f.Value)
 		} else if f.Changed {
@@ -167,6 +168,7 @@ func (v *worldVerb) check() (err error) {
 		{"transactions", v.opts.Transactors < 0 || v.opts.Transactors > 16, "0 to 16"},
 		{"carts", v.opts.Shoppers < 0 || v.opts.Shoppers > 1000 || v.opts.Shoppers > 0 && v.opts.Upgrade, "0 to 1000, and 0 with --upgrade"},
 		{"scanners", v.opts.Scanners < 0 || v.opts.Scanners > 16, "0 to 16"},
+		{"announcers", v.opts.Announcers < 0 || v.opts.Announcers > 64 || v.opts.Announcers > 0 && v.opts.Upgrade, "0 to 64, and 0 with --upgrade"},
 		{"searchers", v.opts.Searchers < 0 || v.opts.Searchers > 15 || v.opts.Searchers > 0 && v.opts.Upgrade, "0 to 15, and 0 with --upgrade"},
 		{"feed", v.opts.Feed && v.opts.Upgrade, "false with --upgrade"},
 		{"attackers", v.opts.Attackers < 0 || v.opts.Attackers > 100, "0 to 100"},

@@ -11,10 +11,10 @@ import (
 
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/slot"
-	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/core/driver"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/serving/notices"
 	"github.com/quorddb/quord/internal/sim"
 	"github.com/quorddb/quord/internal/storage/kv"
 	"github.com/quorddb/quord/internal/storage/store"
@@ -43,7 +43,7 @@ func (*writers) Begin(*core.Turn)                {}
 func (*writers) Send(ident.NodeID, []byte)       {}
 func (w *writers) Evaluate() *kv.Write           { return w.core.Apply() }
 func (w *writers) Store(changes *kv.Write) error { return w.Write(changes, false) }
-func (*writers) Applied([]pubsub.Message)        {}
+func (*writers) Applied(*notices.Batch)          {}
 
 func (w *writers) Write(write *kv.Write, sync bool) error {
 	p, err := w.store.Apply(write, sync)

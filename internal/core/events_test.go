@@ -2,6 +2,7 @@ package core_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -33,6 +34,36 @@ func TestEventsArePublishedOnce(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// The leader publishes the events of a key, except those of commands on several tablets, which the coordinator publishes. A subscriber that
+// keeps a copy of the keys must get them in the order of the changes all the same.
+func TestEventsOfLeaderAndCoordinatorKeepTheirOrder(t *testing.T) {
+	w := newRing(t, 960, 3)
+	tab := slots.At(1).Tablet()
+	for i := 2; w.Leader(tab) == w.Leader(0); i++ {
+		tab = slots.At(i).Tablet()
+	}
+	k, other := key(tab), key(0)
+	var events strings.Builder
+	w.PublishLag, w.OnPublish = 50*time.Millisecond, func(m pubsub.Message) {
+		if strings.HasSuffix(string(m.Channel), ":"+k) {
+			events.WriteString(string(m.Payload) + " ")
+		}
+	}
+	w.change(w.nodes[0], registry.Command{SetParameters: &registry.SetParameters{Values: map[string]string{"notify-keyspace-events": "KA"}}})
+	w.run(time.Second)
+	const rounds = 20
+	for range rounds {
+		for _, commands := range [][]string{{"SET", k, "v"}, {"DEL", k, other}} {
+			q := w.nodes[0].Plan([][]string{commands})
+			q.Send()
+			w.until(time.Second, "the reply", q.Over)
+		}
+	}
+	if w.run(time.Second); events.String() != strings.Repeat("set del ", rounds) {
+		t.Errorf("the events of a key overtake each other: %s", events.String())
 	}
 }
 

@@ -101,6 +101,7 @@ func (c *Core) proposeWrite(p *tabletState, r *tablet.Request, full tablet.Fulln
 		r.Waiter = c.copies.Wrap(&p.held, g, r.Copies, r.Commands, r.Waiter)
 	}
 	r.Waiter = c.waits.NoteAttempt(p.id, r.Commands, r.Waiter)
+	c.awaitDelivery(p, r)
 	c.refreshTime(p)
 	switch {
 	case routeOf(r.Commands) == eval.ToTime:

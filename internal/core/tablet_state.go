@@ -67,6 +67,8 @@ type tabletState struct {
 	held    acks.Tablet // those that wait for replicas, if this node leads
 	usage   usage       // by clients, if this node leads
 
+	mayPublish bool // this node has proposed a write whose replies wait for messages
+
 	// Damage and its repair.
 	corrupt      *tablet.CorruptReplica         // the stored replica, if it is too damaged to be opened
 	disputed     bool                           // Group.Disputed at the last call of noteCorruption
@@ -105,7 +107,8 @@ func (c *Core) groupConfig(t uint32) tablet.Config {
 		Flushed: func(changes []kv.Op) { p.shards.Note(changes) },
 		Readers: func() bool { return hasReplicaReaders(c) }, Withheld: c.cfg.Withheld, CheckpointSoon: c.cfg.MovesSoon,
 		DiskLow: func() bool { return c.disk.low }, CopyLeft: func(n ident.NodeID) uint64 { return c.lags.CopyLeft(n, t) },
-		Unready: func(n ident.NodeID) bool { return p.shards.Ready() && c.census.Builds(n) },
+		Publishes: func() bool { return c.publishes(p) },
+		Unready:   func(n ident.NodeID) bool { return p.shards.Ready() && c.census.Builds(n) },
 	}
 }
 

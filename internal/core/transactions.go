@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/links"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/cluster/wire"
@@ -16,6 +17,7 @@ import (
 	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/replica/txn"
 	"github.com/quorddb/quord/internal/serving/coordinator"
+	"github.com/quorddb/quord/internal/serving/notices"
 	"github.com/quorddb/quord/internal/serving/participant"
 )
 
@@ -92,11 +94,11 @@ func (h transactionHost) Draft() statemachine.DraftConfig {
 	}
 }
 
-func (h transactionHost) Committed(events statemachine.Events, failure error) {
-	h.core.notices.PublishEvents(events)
+func (h transactionHost) Committed(events statemachine.Events, failure error) *notices.Batch {
 	if failure != nil {
 		h.core.log.Warn("a command failed with an internal error", "error", failure)
 	}
+	return h.core.notices.PublishEvents(events, slot.Range{})
 }
 
 func (h transactionHost) Write(t uint32, r tablet.Request) request.Outcome {

@@ -143,9 +143,9 @@ func (c *Core) Applied() {
 			p.reads.Publish(p.group, c.now.Mono)
 		}
 	}
+	c.publishEvents() // before the replies, which may wait for the delivery
 	c.groups.Applied()
 	for _, g := range c.groups.Groups {
-		c.notices.PublishEvents(g.TakeEvents())
 		c.txn.observe(g)
 	}
 	c.txn.step()

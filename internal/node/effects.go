@@ -2,9 +2,9 @@ package node
 
 import (
 	"github.com/quorddb/quord/internal/base/ident"
-	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/core/driver"
+	"github.com/quorddb/quord/internal/serving/notices"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
@@ -53,8 +53,8 @@ func (w effects) Store(changes *kv.Write) error {
 	return err
 }
 
-func (w effects) Applied(messages []pubsub.Message) {
+func (w effects) Applied(messages *notices.Batch) {
 	if messages != nil {
-		w.publisher.post(messages)
+		w.publisher.post(messages, func() { w.inbox.call(func(c *core.Core) { c.Notices().Delivered(messages) }) })
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/ident"
@@ -13,6 +14,7 @@ import (
 	"github.com/quorddb/quord/internal/front/server"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/serving/notices"
 )
 
 const (
@@ -20,8 +22,9 @@ const (
 	topicsAtOnce = 1024
 	// publisherTick is the interval at which the hub gets the time while it waits for other nodes.
 	publisherTick = pubsub.Patience / 8
-	// maxPosted is the number of bytes of messages that may wait in publisher.post.
-	maxPosted = 16 << 20
+	// maxPosted is the number of bytes of messages that may wait in publisher.post. It is maxAwaited for those of scripts and
+	// transactions, whose clients wait meanwhile.
+	maxPosted, maxAwaited = 16 << 20, 256 << 20
 )
 
 // publisher owns the pubsub.Hub and connects it with the sessions and the other nodes. Published messages do not pass the
@@ -45,10 +48,10 @@ type publisher struct {
 	messages  map[ident.NodeID][]pubsub.Arrival // guarded by mu
 	questions map[ident.NodeID][]pubsub.Asked   // guarded by mu
 	// posted are the messages of post.
-	posted      []pubsub.Message // guarded by mu
-	postedBytes int              // guarded by mu
-	posting     bool             // guarded by mu: a goroutine publishes them
-	dropped     uint64           // guarded by mu: messages that post has dropped
+	posted      []posted // guarded by mu
+	postedBytes int      // guarded by mu
+	posting     bool     // guarded by mu: a goroutine publishes them
+	dropped     uint64   // guarded by mu: messages that post has dropped
 	// substitute takes the place of dropped messages about changed keys; nil if there are none.
 	substitute *pubsub.ChangedKeys // guarded by mu
 }
@@ -250,15 +253,44 @@ func (p *publisher) publish(pub *pubsub.Publication) (waits bool) {
 	return waits
 }
 
-// post publishes messages for which no client waits, after all earlier ones. It does not block. If more than maxPosted
-// bytes wait, it drops the messages. Clients with caches forget all keys if one about changed keys was dropped.
-func (p *publisher) post(messages []pubsub.Message) {
+// posted is a message that waits in post.
+type posted struct {
+	*notices.Message
+	delivery *delivery // nil unless the message is awaited
+}
+
+// delivery waits for the awaited messages of a batch.
+type delivery struct {
+	open atomic.Int32
+	done func()
+}
+
+// Ended implements pubsub.Waiter.
+func (d *delivery) Ended() {
+	if d.open.Add(-1) == 0 {
+		d.done()
+	}
+}
+
+// post publishes the messages of log entries, after all earlier ones. It does not block. If too many bytes wait, it drops the messages.
+// Clients with caches forget all keys if one about changed keys was dropped. If the batch is awaited, any goroutine calls delivered afterwards.
+func (p *publisher) post(b *notices.Batch, delivered func()) {
+	var d *delivery
+	if b.Awaited {
+		d = &delivery{done: delivered}
+		d.open.Store(1)
+		defer d.Ended()
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, m := range messages {
-		size := len(m.Channel) + len(m.Payload)
+	for i := range b.Messages {
+		m := posted{Message: &b.Messages[i]}
+		size, limit := len(m.Channel)+len(m.Payload), maxAwaited
+		if m.Expendable {
+			limit = maxPosted
+		}
 		substitute, changes := m.Substitute()
-		if p.closed || p.postedBytes > 0 && p.postedBytes+size > maxPosted {
+		if p.closed || p.postedBytes > 0 && p.postedBytes+size > limit {
 			p.dropped++
 			if changes {
 				p.substitute = &substitute
@@ -267,6 +299,10 @@ func (p *publisher) post(messages []pubsub.Message) {
 		}
 		if changes {
 			p.substitute = nil // the number of this message shows the loss
+		}
+		if m.Awaited {
+			m.delivery = d
+			d.open.Add(1)
 		}
 		p.postedBytes += size
 		p.posted = append(p.posted, m)
@@ -283,7 +319,7 @@ func (p *publisher) publishPosted() {
 		p.mu.Lock()
 		messages := p.posted
 		if p.substitute != nil {
-			messages = append(messages, p.substitute.Message())
+			messages = append(messages, posted{Message: &notices.Message{Publication: pubsub.Publication{Message: p.substitute.Message()}}})
 		}
 		p.posted, p.postedBytes, p.substitute = nil, 0, nil
 		p.posting = len(messages) > 0
@@ -292,12 +328,24 @@ func (p *publisher) publishPosted() {
 			return
 		}
 		for _, m := range messages {
-			pub := pubsub.Publication{Message: m}
-			p.publish(&pub)
-			if s := p.server(); s != nil {
-				s.Deliver(&pub.Message)
-			}
+			p.publishOne(m)
 		}
+	}
+}
+
+// publishOne gives a posted message to the other nodes, and to the subscribers on this one. Its delivery waits for both.
+func (p *publisher) publishOne(m posted) {
+	d := m.delivery
+	if d != nil {
+		m.Owner = d
+		d.open.Add(1)
+		defer d.Ended()
+	}
+	if waits := p.publish(&m.Publication); !waits && d != nil {
+		d.Ended()
+	}
+	if s := p.server(); s != nil {
+		m.Here = s.Deliver(&m.Publication.Message)
 	}
 }
 

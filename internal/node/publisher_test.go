@@ -3,11 +3,13 @@ package node
 import (
 	"fmt"
 	"runtime"
+	"strings"
 	"testing"
 
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/pubsub"
-	"github.com/quorddb/quord/internal/core"
+	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/serving/notices"
 )
 
 // gets reads the elements of messages or confirmations.
@@ -69,28 +71,49 @@ func TestMessagesReachSubscribersOnAllNodes(t *testing.T) {
 	}
 }
 
-// Messages of transactions and scripts go out once, in order, to all nodes.
-func TestMessagesOfTheCoreArePublished(t *testing.T) {
+// Messages of transactions and scripts go out once, in order, to all nodes: from one tablet and from several, and before the next PUBLISH of
+// their connection. EXEC counts the subscribers.
+func TestMessagesOfWritesArePublished(t *testing.T) {
 	t.Parallel()
 	ms := []*machine{newMachine(t), newMachine(t)}
-	ms[0].start("--init")
+	ms[0].start("--init", "--tablets", "4")
 	ms[1].start("--join", ms[0].peer)
-	a, b := ms[0].client(), ms[1].client()
+	a, b, shard := ms[0].client(), ms[1].client(), ms[1].client()
 	a.subscribe("news")
 	b.must("*3", "PSUBSCRIBE", "n*")
 	b.gets("psubscribe", "n*", ":1")
-	const messages = 200
-	for i := range messages {
-		if !ms[0].node.worker.inbox.call(func(c *core.Core) {
-			c.Notices().Publish(pubsub.Message{Channel: []byte("news"), Payload: fmt.Append(nil, i)}, pubsub.Message{Channel: []byte("old")})
-		}) {
-			t.Fatal("the node has stopped")
+	shard.must("*3", "SSUBSCRIBE", "news")
+	shard.gets("ssubscribe", "news", ":1")
+	const write = "EVAL redis.call('mset',KEYS[1],1,KEYS[2],1)return(redis.call('publish','news',ARGV[1])) 2"
+	for _, m := range ms {
+		for _, keys := range []string{"{a}1 {a}2", "a b"} {
+			c := m.client()
+			for _, line := range []string{
+				"PUBLISH news 0", write + " " + keys + " 1", "PUBLISH news 2",
+				"MULTI", "PUBLISH news 3", write + " " + keys + " 4", "SPUBLISH news 5", "PUBLISH old x", "PUBLISH news 5", "EXEC",
+				"MULTI", "PUBLISH news 6", "PUBLISH news 7", "EXEC", write + " " + keys + " 8", "PUBLISH news 9",
+			} {
+				c.send(string(resp.AppendCommand(nil, strings.Fields(line)...)))
+			}
+			const queued = "+QUEUED"
+			c.gets(":2", ":0", ":2", "+OK", queued, queued, queued, queued, queued, "*5", ":2", ":0", ":1", ":0", ":2")
+			c.gets("+OK", queued, queued, "*2", ":2", ":2", ":0", ":2")
+			for i := range 10 {
+				a.gets("*3", "message", "news", fmt.Sprint(i))
+				b.gets("*4", "pmessage", "n*", "news", fmt.Sprint(i))
+			}
+			shard.gets("*3", "smessage", "news", "5")
 		}
 	}
-	for i := range messages {
-		a.gets("*3", "message", "news", fmt.Sprint(i))
-		b.gets("*4", "pmessage", "n*", "news", fmt.Sprint(i))
+}
+
+// expendable returns a batch of messages for which nobody waits.
+func expendable(messages ...pubsub.Message) *notices.Batch {
+	b := new(notices.Batch)
+	for _, m := range messages {
+		b.Messages = append(b.Messages, notices.Message{Publication: pubsub.Publication{Message: m, Expendable: true}})
 	}
+	return b
 }
 
 // A node that falls silent delays publishers once, for a second at most, and messages that nobody takes have a bound.
@@ -102,16 +125,16 @@ func TestPostedMessagesAreBounded(t *testing.T) {
 	silent := ident.NodeID{1}
 	p.do(func(h *pubsub.Hub) { h.Connected(silent) })
 	payload := make([]byte, 1<<20)
-	message := []pubsub.Message{{Channel: []byte("a"), Payload: payload}}
+	message := pubsub.Message{Channel: []byte("a"), Payload: payload}
 	// The bound counts only messages that the goroutine has not taken. So it takes one, and waits for the silent node.
-	p.post(message)
+	p.post(expendable(message), nil)
 	for taken := false; !taken; runtime.Gosched() {
 		p.mu.Lock()
 		taken = len(p.posted) == 0
 		p.mu.Unlock()
 	}
 	for range 39 {
-		p.post(message)
+		p.post(expendable(message), nil)
 	}
 	if _, dropped := p.metrics(); dropped < 20 {
 		t.Errorf("%d messages were dropped", dropped)
@@ -142,6 +165,6 @@ func TestDroppedChangesMakeClientsForgetAllKeys(t *testing.T) {
 		changed := pubsub.ChangedKeys{Origin: 7, Number: i + 1, Keys: []pubsub.ChangedKey{{Name: make([]byte, 1<<20)}}}
 		messages = append(messages, changed.Message())
 	}
-	m.node.publisher.post(messages)
+	m.node.publisher.post(expendable(messages...), nil)
 	c.gets(">2", "invalidate", "_")
 }

@@ -16,12 +16,13 @@ import (
 //   - a message reaches each subscription that was confirmed before, if the connection between the two nodes lives, and no
 //     node was taken for dead.
 type audience struct {
-	w         *World
-	open      bool
-	listeners []*listener
-	speakers  int // connections that have published
-	messages  int // published so far
-	received  int
+	w          *World
+	open       bool
+	listeners  []*listener
+	announcers *announcers // or nil
+	speakers   int         // connections that have published
+	messages   int         // published so far
+	received   int
 }
 
 // listener is a client with one subscription.
@@ -65,9 +66,6 @@ var (
 
 // gather starts clients that subscribe, and half as many that publish. Processes that start later exchange messages.
 func (w *World) gather(clients int) {
-	if clients == 0 {
-		return
-	}
 	w.audience = &audience{w: w, open: true}
 	for i := range clients {
 		chance := w.generator("subscriber %d", i)
@@ -216,6 +214,9 @@ func (a *audience) deliver(p *Process, m *pubsub.Message) (clients int) {
 
 // receive is deliver for a message of another node. That has to know of a subscriber, who may have left a moment ago.
 func (a *audience) receive(p *Process, m *pubsub.Message) (clients int) {
+	if isAnnouncement(m) {
+		return a.announcers.deliver(p, m)
+	}
 	if !slices.ContainsFunc(a.listeners, func(l *listener) bool { return l.at == p && hasTopic(l.topic, m) }) {
 		a.w.violate("%s gets message %q, and has no subscriber", p.m.Name(), m.Payload)
 	}

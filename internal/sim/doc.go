@@ -27,6 +27,7 @@
 //   - with --searchers: every result agrees with versions that the indexed keys had during its search, and no snapshot stays open
 //   - with --scanners: SCAN and KEYS find every key that exists throughout, DBSIZE is exact, and a flush leaves no key. WAIT counts only
 //     replicas that have the write on disk. Each job is taken once, and no worker waits beside one
+//   - with --announcers: no message of a write comes twice, and without failures they keep the order of the commits
 //   - with --feed: a replay of all changes, also after a backup, shows only whole transactions, and ends with the keys of the
 //     cluster
 //   - with --carts: a counter lies between its acknowledged and its attempted increments, no added member is missing, and a value
@@ -53,7 +54,8 @@
 //   - limits: limits of keyspaces, and a client that overflows them
 //   - follower: a reader of the feed, whose replay (package mirror) must give the keys of the cluster
 //   - wanted_copies: writes that clients want on all replicas; popular: reads of hot keys, which copies answer
-//   - messages, audience: the publishing between nodes; clients that subscribe and publish, and check what they receive
+//   - messages, audience: the publishing between nodes; clients that subscribe and publish, and check what they receive; announcers:
+//     those whose scripts and transactions publish
 //   - plan and faults: which faults happen when, and their effects; membership: changes of members; zones:
 //     faults of whole zones; differ: a replica that evaluates a command differently
 //   - watch and settle: checks after every turn, and checks at the end

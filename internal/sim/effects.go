@@ -2,9 +2,9 @@ package sim
 
 import (
 	"github.com/quorddb/quord/internal/base/ident"
-	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/core/driver"
+	"github.com/quorddb/quord/internal/serving/notices"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
@@ -43,11 +43,9 @@ func (p effects) Evaluate() *kv.Write { return p.core.Apply() }
 
 func (p effects) Store(changes *kv.Write) error { return p.write(changes, false) }
 
-func (p effects) Applied(messages []pubsub.Message) {
-	for _, m := range messages {
-		if p.w.OnPublish != nil {
-			p.w.OnPublish(m)
-		}
+func (p effects) Applied(messages *notices.Batch) {
+	if messages != nil {
+		p.postMessages(messages)
 	}
 	if !p.w.cfg.Unchecked {
 		p.w.watch.look(p.Process)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/pubsub"
+	"github.com/quorddb/quord/internal/serving/notices"
 )
 
 // hubTick is the interval at which a process gives its pubsub.Hub the time.
@@ -94,4 +95,52 @@ func (p *Process) deliver() {
 		messages[i].Clients = p.w.audience.receive(p, &messages[i].Message)
 	}
 	p.publishing(func(h *pubsub.Hub) { h.Delivered(messages) })
+}
+
+// postMessages publishes the messages of a turn after those of earlier turns, and up to World.PublishLag later.
+func (p *Process) postMessages(b *notices.Batch) {
+	if p.w.PublishLag == 0 {
+		p.publishBatch(b)
+		return
+	}
+	if p.posted = append(p.posted, b); len(p.posted) > 1 {
+		return
+	}
+	p.w.after(between(p.m.chance.messages, 0, p.w.PublishLag), func() {
+		p.post(func() {
+			batches := p.posted
+			p.posted = nil
+			for _, b := range batches {
+				p.publishBatch(b)
+			}
+		})
+	})
+}
+
+// publishBatch shows the messages to World.OnPublish. It sends those of the announcers to their subscribers, and reports the delivery.
+func (p *Process) publishBatch(b *notices.Batch) {
+	open := 1
+	ended := func() {
+		if open--; open == 0 && b.Awaited {
+			p.w.after(0, func() { p.post(func() { p.core.Notices().Delivered(b) }) }) // not during a turn
+		}
+	}
+	defer ended()
+	for i := range b.Messages {
+		m := &b.Messages[i]
+		if p.w.OnPublish != nil {
+			p.w.OnPublish(m.Message)
+		}
+		if p.messages == nil || !isAnnouncement(&m.Message) {
+			continue
+		}
+		open++
+		m.Owner = &promptly{then: ended}
+		p.publishing(func(h *pubsub.Hub) {
+			if !h.Publish(&m.Publication) {
+				ended()
+			}
+			m.Here = p.w.audience.announcers.deliver(p, &m.Message)
+		})
+	}
 }

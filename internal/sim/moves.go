@@ -36,6 +36,9 @@ func relocate(r *run, f Fault) {
 	if r.searchers != nil && chance.IntN(4) > 0 {
 		prefixes = []string{articlePrefix, articlePrefix, articlePrefix + "1"}
 	}
+	if r.announcers != nil && chance.IntN(4) > 0 {
+		prefixes = []string{counterPrefix}
+	}
 	prefix := prefixes[chance.IntN(len(prefixes))]
 	turnAfter := between(chance, 0, between(chance, 0, 2*sec))
 	p.Do(func(c *core.Core) {

@@ -12,6 +12,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/serving/allkeys"
 	"github.com/quorddb/quord/internal/serving/gather"
+	"github.com/quorddb/quord/internal/serving/notices"
 	"github.com/quorddb/quord/internal/serving/pipeline"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
@@ -24,6 +25,7 @@ type Process struct {
 	driver *driver.Driver
 	// messages is nil in a world without subscribers.
 	messages  *messaging
+	posted    []*notices.Batch // not yet published
 	scripts   pipeline.Uses
 	floors    pipeline.Floors
 	verdicts  pipeline.Verdicts

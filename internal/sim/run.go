@@ -59,6 +59,8 @@ type Options struct {
 	Attackers int
 	// Subscribers is the number of clients that subscribe to channels; half as many publish messages. Default 0.
 	Subscribers int
+	// Announcers is the number of clients whose scripts and transactions publish. It needs format 5 from the start. Default 0.
+	Announcers int
 	// Fill is the number of bytes of permanent data that are stored before any fault. Default 0.
 	Fill int
 	// Fleeting is the number of short records that are stored before any fault, and expire during the faults. Default
@@ -109,6 +111,8 @@ type Result struct {
 	Followed, Restored int
 	// Scans counts the checked replies of the Scanners, and ScansMoving those of them that have met a move.
 	Scans, ScansMoving int
+	// Announced counts the writes of the Announcers that had a reply.
+	Announced int
 	// Hints counts the writes of the Shoppers that became hints.
 	Hints      int
 	Searches   Searches
@@ -138,6 +142,7 @@ type run struct {
 	carts        *Carts        // nil without Shoppers
 	searchers    *Searchers    // nil without Searchers
 	scanners     *Scanners     // nil without Scanners
+	announcers   *announcers   // nil without Announcers
 	hoard        *hoard        // nil until a limit is set
 	follower     *follower     // nil without Feed
 	began        time.Duration // start of the faults
@@ -215,6 +220,9 @@ func (r *run) result(plan []Fault, settled time.Duration) *Result {
 	if r.scanners != nil {
 		res.Scans, res.ScansMoving = r.scanners.Checked, r.scanners.Moving
 	}
+	if r.announcers != nil {
+		res.Announced = r.announcers.announced
+	}
 	if r.follower != nil {
 		res.Followed, res.Restored = r.follower.transactions, r.follower.seams.restored
 	}
@@ -266,6 +274,9 @@ func (r *run) live(ctx context.Context, plan []Fault, settled *time.Duration) er
 	}
 	if r.opts.Scanners > 0 {
 		r.scanners = w.Scanners(r.opts.Scanners, r.opts.Think/2, func() int { return r.happened })
+	}
+	if r.opts.Announcers > 0 {
+		r.announcers = w.announce(r.opts.Announcers, r.opts.Think, r.opts.Mix.Kinds)
 	}
 	w.ReadLevels()
 	r.phase = "filling"
@@ -319,7 +330,9 @@ func (r *run) conclude(ctx context.Context, settled *time.Duration) error {
 func (r *run) createCluster(ctx context.Context) error {
 	w := r.w
 	r.phase = "joining"
-	w.gather(r.opts.Subscribers)
+	if r.opts.Subscribers+r.opts.Announcers > 0 {
+		w.gather(r.opts.Subscribers)
+	}
 	if r.opts.Together {
 		if err := r.together(ctx); err != nil || r.broken() {
 			return err
@@ -520,6 +533,10 @@ func (r *run) judge(ctx context.Context) error {
 		return err
 	}
 	l.Stop()
+	if r.announcers != nil {
+		r.announcers.check()
+		l.unjudged += counters
+	}
 	if r.scanners != nil {
 		l.unjudged += r.scanners.Check()
 	}

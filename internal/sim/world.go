@@ -113,6 +113,8 @@ type World struct {
 
 	// OnPublish, if set, gets the messages that log entries publish at any node.
 	OnPublish func(pubsub.Message)
+	// PublishLag bounds the time for which a node keeps such messages before it publishes them. Default 0.
+	PublishLag time.Duration
 }
 
 // Violation is a broken guarantee.

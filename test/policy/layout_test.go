@@ -147,13 +147,13 @@ var layout = map[string]struct {
 	"internal/serving/clocks":       {pure, "admin serving tablet tabletime wire"},
 	"internal/serving/layouts":      {pure, "admin command eval fanout ident limits mover policy registry request resp serving slot wire"},
 	"internal/serving/locate":       {pure, "admin ident localread membership placement policy registry request ring serving slot wire"},
-	"internal/serving/notices":      {pure, "eval pubsub registry statemachine"},
+	"internal/serving/notices":      {pure, "command eval format pubsub registry request resp slot statemachine tablet txn"},
 	"internal/serving/readiness":    {pure, "ident kv outage placement registry serving survey surveys tablet"},
 	"internal/serving/sessiontoken": {pure, "codec ident slot"},
 	"internal/serving/pipeline":     {pure, "command eval request resp script slot"},
 	"internal/serving/router":       {pure, "eval ident links request slot statemachine tablet txn wire"},
 	"internal/serving/participant":  {pure, "format hint kv request serving statemachine tablet txn"},
-	"internal/serving/coordinator":  {pure, "acks backlog collection command eval format ident links participant record request resp script serving slot statemachine tablet txn watch"},
+	"internal/serving/coordinator":  {pure, "acks backlog collection command eval format ident links notices participant record request resp script serving slot statemachine tablet txn watch"},
 	"internal/serving/witness":      {pure, "ident request resp serving wire"},
 	"internal/serving/hints":        {pure, "clocks codec eval eventlog format hint ident kv registry request resp serving slot statemachine tablet wire"},
 	"internal/serving/waits":        {pure, "command eval ident request resp router serving statemachine tablet"},
@@ -173,7 +173,7 @@ var layout = map[string]struct {
 	"internal/serving/indexing":     {pure, "command eval kv record request resp search/catalog search/document search/exchange search/ft search/schema search/shard serving slot statemachine tablet"},
 	"internal/serving/fanout":       {pure, "format pipeline request slot"},
 	"internal/serving/blocking":     {pure, "command eval fanout pipeline request slot types/stream"},
-	"internal/serving/watching":     {pure, "command eval fanout pipeline request slot"},
+	"internal/serving/watching":     {pure, "command eval fanout format pipeline request slot"},
 	"internal/serving/definitions":  {pure, "allkeys command eval fanout pipeline record request resp script search/catalog search/schema slot"},
 	"internal/serving/allkeys":      {pure, "command eval fanout format record request resp search/catalog slot"},
 	"internal/serving/gather":       {pure, "eval fanout format pipeline request resp search/catalog search/exchange search/ft search/schema slot"},
@@ -187,7 +187,7 @@ var layout = map[string]struct {
 		readiness record recovery registry request resp ring router serving sessiontoken slot statemachine survey surveys tablet tabletime txn upgrade
 		waits wire witness`,
 	},
-	"internal/core/driver": {pure, "core ident kv membership pubsub request"},
+	"internal/core/driver": {pure, "core ident kv membership notices request"},
 
 	"internal/front/auth":      {shell, ""},
 	"internal/front/cursors":   {shell, ""},
@@ -212,7 +212,7 @@ var layout = map[string]struct {
 	"internal/node": {
 		shell,
 		`acl admin audit authority census config core driver eval failover family format hints hot httpd ident indexing jointoken kv layouts ledger links loop membership mover
-		operator peer pipeline policy pubsub recovery registry request resp ring search/ft secure sentinel server slot slowmotion statemachine store topology web
+		notices operator peer pipeline policy pubsub recovery registry request resp ring search/ft secure sentinel server slot slowmotion statemachine store topology web
 		wire`,
 	},
 
@@ -221,7 +221,7 @@ var layout = map[string]struct {
 	"internal/sim/serial": {pure, "resp"},
 	"internal/sim": {
 		pure,
-		`admin allkeys blocking carts collection command core cut definitions driver eval eventlog eviction fanout feed format gather history hot ident kv links membership mirror mover parts pipeline placement
+		`admin allkeys blocking carts collection command core cut definitions driver eval eventlog eviction fanout feed format gather history hot ident kv links membership mirror mover notices parts pipeline placement
 		policy pubsub record recovery registry request resp ring search/schema script serial slot statemachine store/memstore tablet watching wire`,
 	},
 

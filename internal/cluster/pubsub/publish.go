@@ -11,6 +11,8 @@ type Publication struct {
 	Message
 	// Owner is notified when all nodes have answered. If it is nil, no client waits for the message.
 	Owner Waiter
+	// Expendable is set if the message is lost like one without an Owner when too many wait for a node.
+	Expendable bool
 	// Clients is the number of clients on other nodes that have been sent the message.
 	Clients int64
 
@@ -43,7 +45,7 @@ func (h *Hub) Publish(pub *Publication) (waits bool) {
 		case p.queue.len() == 0 && p.hasRoom(size):
 			h.begin(p, m)
 			h.out = pub.appendBody(h.out)
-		case m.pub == nil && p.queueBytes+size > maxQueue:
+		case (m.pub == nil || pub.Expendable) && p.queueBytes+size > maxQueue:
 			h.lose(p, m)
 			continue
 		default: // a client that waits has only a few messages in the queue

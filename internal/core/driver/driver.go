@@ -5,9 +5,9 @@ import (
 
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/membership"
-	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/serving/notices"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
@@ -27,8 +27,8 @@ type Host interface {
 	Evaluate() *kv.Write
 	// Store passes a result of Evaluate to the store, without a sync.
 	Store(changes *kv.Write) error
-	// Applied reports that the entries of a turn are applied, with their messages for subscribers.
-	Applied(messages []pubsub.Message)
+	// Applied reports that the entries of a turn are applied, with their messages for subscribers, or nil.
+	Applied(messages *notices.Batch)
 }
 
 // State tells what a Driver waits for. The package comment has a table.

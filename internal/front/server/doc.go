@@ -31,7 +31,7 @@
 // # Transactions
 //
 // After MULTI the session queues the commands. EXEC sends them to their tablet, or to the coordinator, as one command (command.Transaction), which is
-// part of a run like any other. Commands that the session executes itself, such as PING and PUBLISH, follow after the
+// part of a run like any other. Commands that the session executes itself, such as PING, follow after the
 // commit, in the places that they have in the reply. They have no effect if a watched key has changed.
 //
 // # Search
@@ -101,7 +101,7 @@
 //   - a published message: batch.publish (publish.go). Then Hub.Publish (cluster/pubsub, publish.go) sends it to other nodes; Server.Deliver
 //     (publish.go) gives it to the subscribers on a node.
 //   - a new subscription: Hub.Subscribe (cluster/pubsub, hub.go). Then topics.subscribe (topics.go), when the other nodes know it.
-//   - messages of a transaction or a script: batch.publishAll (exec.go), or batch.Effect (scripts.go). Then the session publishes them after the
-//     commit.
+//   - messages of a transaction or a script: Notices.PublishEvents (serving/notices, notices.go) at the leader. The session publishes only those of
+//     transactions without a commit, and those before format 5: batch.publishAll (exec.go), or batch.Effect (scripts.go).
 //   - a client comes from another node with a token: session.quordSession (level.go). Then Core.AdoptSession (session_token.go).
 package server

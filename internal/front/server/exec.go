@@ -1,8 +1,6 @@
 package server
 
 import (
-	"slices"
-
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
@@ -13,8 +11,8 @@ import (
 
 // EXEC sends the queued commands to their tablet, or to the coordinator, as one internal command (eval.Transaction). If all of them are for
 // tablets, that command is part of a run like any other, and the pipeline goes on. Otherwise EXEC waits for its reply, and
-// then the session executes its own commands, such as PING or PUBLISH, and puts each reply in its place. So they have no
-// effect if a watched key has changed.
+// then the session executes its own commands, such as PING, and puts each reply in its place. So they have no
+// effect if a watched key has changed. PUBLISH is one of them unless the transaction takes it (watching.Exec.TakesMessages).
 
 const (
 	errDiscarded = "EXECABORT Transaction discarded because of previous errors."
@@ -59,6 +57,12 @@ func (c *session) planExec(b *batch, k *call) {
 			c.noteReads(b, t.queue[i].entry.spec, t.queue[i].args)
 		}
 	}
+	if p.publishes && p.TakesMessages(c.srv.backend.Format()) {
+		p = execPlan{Exec: watching.NewExec(b.slots, len(t.queue)), database: uint8(c.database.Load()), takesMessages: true}
+		for i := range t.queue {
+			p.add(&t.queue[i])
+		}
+	}
 	p.Watch(&t.watched, c.srv.backend.Slots().Layout())
 	if p.Tablet() == pipeline.Several && !b.plan.Rules().Coordinator {
 		b.inline = resp.AppendError(b.inline, errCrossSlot)
@@ -89,7 +93,7 @@ func (c *session) planExec(b *batch, k *call) {
 	noLoop := b.caching
 	k = c.finishEarlier(b)
 	b.caching = noLoop
-	if slices.ContainsFunc(t.queue, func(q queuedCommand) bool { return q.entry.publishes }) && b.refuses(k, slot.Range{}, true) {
+	if p.publishes && b.refuses(k, slot.Range{}, true) {
 		return
 	}
 	if t.searches.searches && b.refuses(k, slot.All, t.searches.deletes) {
@@ -108,16 +112,19 @@ func (c *session) planExec(b *batch, k *call) {
 // execPlan divides the commands of a transaction between their tablet and the session.
 type execPlan struct {
 	watching.Exec
-	database uint8 // of the next command
-	own      bool  // the session executes a command itself, or waits for the reply because of flushes
-	flushes  bool  // a command changes a whole database
+	database      uint8 // of the next command
+	own           bool  // the session executes a command itself, or waits for the reply because of flushes
+	flushes       bool  // a command changes a whole database
+	publishes     bool  // a command is PUBLISH or SPUBLISH
+	takesMessages bool  // the tablet executes these
 }
 
 // add adds a queued command.
 func (p *execPlan) add(q *queuedCommand) {
 	spec := q.entry.spec
+	q.own, p.publishes = false, p.publishes || q.entry.publishes
 	switch {
-	case spec.Where == eval.Tablet:
+	case spec.Where == eval.Tablet, q.entry.publishes && p.takesMessages:
 	case spec.Where != eval.Cluster || spec.Inside == nil || isSearch(spec, q.args):
 		q.own, p.own = true, true
 		if n, selects := q.selects(); selects {
@@ -151,12 +158,12 @@ func (c *session) emitQueue(queue []queuedCommand, reply []byte, counting *callC
 	}
 }
 
-// publishAll executes the PUBLISH and SPUBLISH commands of a transaction, and returns the number of clients that each message
+// publishAll executes the session's PUBLISH and SPUBLISH commands in a transaction, and returns the number of clients that each message
 // has reached.
 func (b *batch) publishAll(s *Server, queue []queuedCommand) (clients []int64) {
 	first := b.published.used // scripts of the transaction may have published, too
 	for _, q := range queue {
-		if q.entry.publishes {
+		if q.own && q.entry.publishes {
 			b.publish(s, &call{entry: q.entry}, q.args)
 		}
 	}
@@ -188,7 +195,7 @@ func (c *session) execMixed(b *batch, queue []queuedCommand, reply, out []byte) 
 	defer func() { c.transaction.executing = false }()
 	for _, q := range queue {
 		switch {
-		case q.entry.publishes:
+		case q.own && q.entry.publishes:
 			out, clients = resp.AppendInt(out, clients[0]), clients[1:]
 		case q.own:
 			if q.entry.barrier {

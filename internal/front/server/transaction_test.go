@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/quorddb/quord/internal/base/format"
 )
 
 // Programs written for Redis rely on its replies around transactions: which commands are queued, which errors discard the
@@ -127,9 +129,12 @@ func TestTransactionsOfAPipelineAreOneRequest(t *testing.T) {
 	}
 }
 
-// A message in a transaction is sent once, after the transaction has been executed, and not at all if it has no effect.
+// A message in a transaction is sent once, after the transaction has been executed, and not at all if it has no effect. In this format, the
+// session sends them all.
 func TestMessagesOfATransaction(t *testing.T) {
-	s := newTestServer(t, Config{}, newFakeNode(t, 1))
+	node := newFakeNode(t, 1)
+	node.format = format.OrderedMessages.Since - 1
+	s := newTestServer(t, Config{}, node)
 	c, subscriber := s.dial(), s.dial()
 	subscriber.do("SUBSCRIBE", "news")
 	c.raw("WATCH a\r\nSET a 1\r\nMULTI\r\nPUBLISH news no\r\nEXEC\r\n", "+OK\r\n+OK\r\n+OK\r\n+QUEUED\r\n*-1\r\n")

@@ -34,6 +34,35 @@ func CutEffect(reply []byte) (words [][]byte, rest []byte) {
 	return words, rest
 }
 
+// AfterEffects returns a reply without the effects before it.
+func AfterEffects(reply []byte) []byte {
+	for words, rest := CutEffect(reply); words != nil; words, rest = CutEffect(reply) {
+		reply = rest
+	}
+	return reply
+}
+
+// MessageOf returns the message of an effect, or false if the effect is of another kind. The message aliases words.
+func MessageOf(words [][]byte) (message eval.Event, ok bool) {
+	for _, name := range [...]string{"publish", "spublish"} {
+		if eval.EqualFold(words[0], name) {
+			return eval.Event{IsMessage: true, Name: name, Key: words[1], Payload: words[2]}, true
+		}
+	}
+	return message, false
+}
+
+// WithoutMessages returns the effects that are no messages.
+func WithoutMessages(effects []byte) (others []byte) {
+	for words, rest := CutEffect(effects); words != nil; words, rest = CutEffect(effects) {
+		if _, isMessage := MessageOf(words); !isMessage {
+			others = append(others, effects[:len(effects)-len(rest)]...)
+		}
+		effects = rest
+	}
+	return others
+}
+
 // effectWork is the work of an effect, without its bytes.
 const effectWork = 2000
 
@@ -49,7 +78,7 @@ func reportFlush(v eval.View, s *eval.Spec, args [][]byte, reply []byte) {
 	}
 }
 
-// evalPublish publishes a message after the script is committed. The number of its subscribers is unknown until then, so the
+// evalPublish publishes a message after its script or transaction is committed. The number of its subscribers is unknown until then, so the
 // reply is 0.
 func evalPublish(v eval.View, args [][]byte, out []byte) []byte {
 	v.Spend(effectWork + 4*len(args[1]) + 4*len(args[2]))

@@ -2,6 +2,7 @@ package eval
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/quorddb/quord/internal/base/format"
 )
@@ -83,7 +84,7 @@ func (c *Command) EachKey(fn func(database uint8, key []byte) bool) bool {
 			}
 		}
 		for i := range t.Commands {
-			if !t.Commands[i].EachKey(fn) {
+			if !t.Commands[i].Spec.Publishes() && !t.Commands[i].EachKey(fn) { // a shard channel is no key
 				return false
 			}
 		}
@@ -132,14 +133,28 @@ func (c *Command) EachScript(fn func(name []byte)) {
 
 // ConcernsAllKeys reports whether the reply or the effect of the command depends on all keys of its tablet.
 func (c *Command) ConcernsAllKeys() (all bool) {
-	c.Each(func(s *Spec, _ uint8, _ [][]byte) { all = all || s.First == 0 })
+	c.Each(func(s *Spec, _ uint8, _ [][]byte) { all = all || s.First == 0 && !s.Publishes() })
 	return all
 }
 
-// UsesOtherKeys reports whether the command may use keys that its arguments do not name.
+// UsesOtherKeys reports whether the command may use keys that its arguments do not name. A transaction that publishes counts as
+// one that does, because it keeps its place among other commands as a script does.
 func (c *Command) UsesOtherKeys() (uses bool) {
-	c.Each(func(s *Spec, _ uint8, _ [][]byte) { uses = uses || s.First == 0 || s.Derived || s.IsScript() })
+	c.Each(func(s *Spec, _ uint8, _ [][]byte) {
+		uses = uses || s.First == 0 || s.Derived || s.IsScript() || s.Publishes()
+	})
 	return uses
+}
+
+// HasPublish reports whether the command is a transaction with a PUBLISH or SPUBLISH.
+func (c *Command) HasPublish() bool {
+	return c.Spec != nil && c.Spec.Flags&Nested != 0 && slices.ContainsFunc(c.inner(), func(inner Command) bool { return inner.Spec.Publishes() })
+}
+
+// MayPublish reports whether the evaluation of the command may publish a message.
+func (c *Command) MayPublish() (may bool) {
+	c.Each(func(s *Spec, _ uint8, _ [][]byte) { may = may || s.IsScript() || s.Publishes() })
+	return may
 }
 
 // Reach returns the sum of Spec.Reach.
@@ -168,6 +183,9 @@ func (c *Command) Needs() format.Number {
 	if c.Spec != nil && c.Spec.Flags&Nested != 0 {
 		t, _ := c.Transaction()
 		needs = max(needs, t.WatchFormat())
+	}
+	if c.HasPublish() {
+		needs = max(needs, format.OrderedMessages.Since)
 	}
 	return needs
 }

@@ -24,6 +24,8 @@ const (
 	// EventChannel: __keyevent@<db>__:<event>. The messages are keys.
 	EventChannel
 	MissEvent // a read has not found its key; Quord does not report it
+	// MessageEvent stands for the messages that scripts and transactions publish (format.OrderedMessages). It has no letter.
+	MessageEvent
 )
 
 const (
@@ -71,11 +73,14 @@ func (c EventClasses) Published() EventClasses {
 	return c &^ (KeyChannel | EventChannel | MissEvent)
 }
 
-// Event is a keyspace notification: a change of a key, with a name such as "set" or "expired".
+// Event is a keyspace notification: a change of a key, with a name such as "set" or "expired". Or it is a published message:
+// then Name is that of its command, and Key is its channel.
 type Event struct {
-	Database uint8
-	Name     string
-	Key      []byte
+	Database  uint8
+	Name      string
+	Key       []byte
+	IsMessage bool
+	Payload   []byte // of a message
 }
 
 // NotifyRemoval reports that elements were removed, and that the key was deleted with the last one. left is the number of elements

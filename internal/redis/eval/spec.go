@@ -117,6 +117,11 @@ func (s *Spec) CheckArity(n int) bool {
 	return s.Takes(n) && (s.Step < 2 || s.Last >= 0 || (n-s.First)%s.Step == 0)
 }
 
+// Publishes reports whether the command is PUBLISH or SPUBLISH. s may be nil.
+func (s *Spec) Publishes() bool {
+	return s != nil && s.Flags&PubSub != 0 && (s.Name == "publish" || s.Name == "spublish")
+}
+
 // Takes reports whether n arguments agree with Arity.
 func (s *Spec) Takes(n int) bool { return n == s.Arity || s.Arity < 0 && n >= -s.Arity }
 

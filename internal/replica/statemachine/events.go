@@ -6,7 +6,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/eval"
 )
 
-// Events are keyspace notifications in their order.
+// Events are keyspace notifications and published messages, in their order.
 type Events []eval.Event
 
 // EventFilter holds the classes of events that subscribers get (CONFIG SET notify-keyspace-events). Any goroutine may use it.

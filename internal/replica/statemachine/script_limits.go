@@ -95,6 +95,7 @@ func (v *writeView) Emit(words ...[]byte) {
 	if v.m.Memory > 0 && v.m.Tx.limit > 0 && len(v.emitted) > v.m.Tx.maxCommand {
 		panic(errTooMuch)
 	}
+	v.noteMessage(words)
 }
 
 // mostRead returns the size of the elements that a command may read. With a limit beyond maxCommandBytes, it is more than it may change.

@@ -39,6 +39,9 @@ type Config struct {
 	Flushed func(changes []kv.Op)
 	// Events holds the classes of keyspace notifications that a leader collects; it may be nil.
 	Events *statemachine.EventFilter
+	// Publishes reports whether entries of this leader may still have messages that are not delivered; it may be nil. A transfer of leadership
+	// waits for them, so that the messages of the next leader come later.
+	Publishes func() bool
 	// Readers reports whether clients of this node read at followers; it may be nil. See notices.
 	Readers func() bool
 	// Withheld returns the size of a group's changes that the store withholds (kv.Derived), and the number of checkpoints that have ended.

@@ -1,6 +1,7 @@
 package tablet
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -12,11 +13,15 @@ import (
 // During a transfer, the leader refuses writes, so a node that hangs must not prolong it. The leader first sends a
 // heartbeat, and takes writes as usual until the other replica has responded. Then it begins the transfer, which it ends
 // after a short time if no other replica leads by then. After a failure it pauses before it asks the same replica again.
+//
+// A transfer first waits for the leader's messages to subscribers (Config.Publishes), at most for as long as it may take itself.
 type handover struct {
 	to       uint64        // the replica that is to lead; 0: none
 	since    time.Duration // when the leader asked it for a response
 	until    time.Duration // when the leader gives up
 	begun    bool          // the transfer has begun, and the leader refuses writes
+	within   time.Duration // how long the transfer may take
+	lookAt   time.Duration // while the transfer waits for messages: when the leader checks them again; otherwise 0
 	failures []failure     // of this leader
 }
 
@@ -33,6 +38,8 @@ const (
 	// leadWithin is how long a leader refuses writes for a transfer, or three times the time of that response if that is
 	// longer: the other replica may have to receive the last entries before it campaigns.
 	leadWithin = 150 * time.Millisecond
+	// lookEvery is the interval at which a transfer checks the messages for which it waits.
+	lookEvery = time.Millisecond
 	// firstPause is the pause after the first failure of a replica. It doubles with each further one, up to lastPause.
 	firstPause, lastPause = 2 * time.Second, time.Minute
 )
@@ -54,6 +61,8 @@ func (g *Group) stepHandover(now time.Duration) {
 	case h.to == 0:
 	case !h.begun && g.lease.lastAck(h.to) >= h.since:
 		g.transferTo(now, h.to)
+	case h.lookAt > 0:
+		g.transferAfterMessages(now)
 	case now >= h.until:
 		h.fail(now)
 		g.stopHandover()
@@ -68,11 +77,23 @@ func (g *Group) transferTo(now time.Duration, replica uint64) {
 	if h.to == replica {
 		took = now - h.since
 	}
-	h.to, h.begun, h.until = replica, true, now+max(g.cfg.Links.Wait(leadWithin, 3), 3*took)
+	h.to, h.begun, h.within = replica, true, max(g.cfg.Links.Wait(leadWithin, 3), 3*took)
+	h.until = now + h.within
 	g.revokeLease()
 	g.touch(now)
 	g.proposeAll()
-	g.raft.TransferLeader(replica)
+	g.transferAfterMessages(now)
+}
+
+// transferAfterMessages lets the library transfer the leadership, unless it is still to wait for messages.
+func (g *Group) transferAfterMessages(now time.Duration) {
+	h := &g.handover
+	if now < h.until && g.cfg.Publishes != nil && g.cfg.Publishes() {
+		h.lookAt = now + lookEvery
+		return
+	}
+	h.lookAt, h.until = 0, now+h.within
+	g.raft.TransferLeader(h.to)
 }
 
 // stopHandover ends the transfer, so that this leader takes writes again. The other replica may still campaign and win.
@@ -81,7 +102,7 @@ func (g *Group) stopHandover() {
 		g.raft.TransferLeader(g.replica) // the library ends a transfer when it is told to transfer to the leader itself
 		g.proposals.refused = false
 	}
-	g.handover.to, g.handover.begun = 0, false
+	g.handover.to, g.handover.begun, g.handover.lookAt = 0, false, 0
 }
 
 // HandoverAt returns when Tick must be called for a transfer of leadership at the latest.
@@ -89,7 +110,7 @@ func (g *Group) HandoverAt() time.Duration {
 	if g.handover.to == 0 {
 		return Never
 	}
-	return min(g.handover.until, g.elect.heartbeatAt)
+	return min(cmp.Or(g.handover.lookAt, g.handover.until), g.elect.heartbeatAt)
 }
 
 func (h *handover) fail(now time.Duration) {

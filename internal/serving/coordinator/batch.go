@@ -38,6 +38,7 @@ const (
 	evaluating
 	preparing
 	committing
+	publishing
 )
 
 // batch is one attempt to execute some requests.
@@ -284,7 +285,7 @@ func (b *batch) passed() {
 // tick aborts the batch if a tablet is silent, and repeats what has to be.
 func (b *batch) tick() {
 	c := b.c
-	if b.phase == committing {
+	if b.phase >= committing {
 		if b.proposeAt > 0 && c.node.Now >= b.proposeAt {
 			b.propose()
 		}

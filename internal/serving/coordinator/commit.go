@@ -8,6 +8,7 @@ import (
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/replica/txn"
+	"github.com/quorddb/quord/internal/serving/notices"
 )
 
 // maxPart is the size of the changes in one Prepare.
@@ -221,19 +222,19 @@ func (b *batch) decided(k *call) {
 		b.fail()
 		return
 	}
-	c.batch, c.retry, c.silence.patience, c.committedAt = nil, retry{}, 0, c.node.Now
-	c.work = true
-	for _, p := range b.asked {
+	b.phase, b.proposeAt = publishing, 0
+	c.retry, c.silence.patience, c.committedAt = retry{}, 0, c.node.Now
+	finished := make([]func(*call), len(b.asked))
+	for i, p := range b.asked {
 		changed := c.cache.apply(&p.changes, b.data)
-		b.end(p, true, func(k *call) {
+		finished[i] = func(k *call) {
 			version, _ := k.number()
 			for _, e := range changed {
 				e.version = version
 			}
-		})
+		}
 	}
 	c.cache.trim(b.data)
-	c.host.Committed(b.draft.Events(), b.draft.Failure())
 	c.stats.Batches++
 	for i, p := range b.requests {
 		done := p.commands[:len(b.committed[i].Replies)-1]
@@ -242,7 +243,31 @@ func (b *batch) decided(k *call) {
 		if tooLong(b.committed[i].Replies) {
 			c.node.Long.Result.Keep(0, p.id, b.committed[i].Replies)
 		}
+	}
+	if messages := c.host.Committed(b.draft.Events(), b.draft.Failure()); messages != nil {
+		messages.Then(func(delivered *notices.Batch) { b.finish(finished, delivered) })
+	} else {
+		b.finish(finished, nil)
+	}
+}
+
+// finish unlocks the keys of a committed batch, and answers its requests. finished handles the end of each tablet's Finish. delivered has the
+// messages of the batch, or is nil.
+func (b *batch) finish(finished []func(*call), delivered *notices.Batch) {
+	c := b.c
+	if c.batch == b {
+		c.batch = nil
+	}
+	c.work = true
+	for i, p := range b.asked {
+		b.end(p, true, finished[i])
+	}
+	for i, p := range b.requests {
+		replies := b.committed[i].Replies
+		if delivered != nil {
+			replies = delivered.CountSubscribers(p.commands[:len(replies)-1], replies)
+		}
 		c.remove(p)
-		c.reply(p, b.committed[i].Replies)
+		c.reply(p, replies)
 	}
 }

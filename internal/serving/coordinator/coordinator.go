@@ -12,6 +12,7 @@ import (
 	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/replica/txn"
 	"github.com/quorddb/quord/internal/serving"
+	"github.com/quorddb/quord/internal/serving/notices"
 )
 
 const (
@@ -41,8 +42,9 @@ type Host interface {
 	Submit(r *request.Request)
 	// Draft returns the configuration of a draft, without Source, Slots and Layout.
 	Draft() statemachine.DraftConfig
-	// Committed publishes the keyspace notifications of a batch. failure is the cause of an internal error in a reply, or nil.
-	Committed(events statemachine.Events, failure error)
+	// Committed publishes the messages of a batch, and returns them if their delivery has to be awaited. failure is the cause of an internal
+	// error in a reply, or nil.
+	Committed(events statemachine.Events, failure error) *notices.Batch
 }
 
 // Coordinator holds the requests for several tablets while this node leads tablet 0.
@@ -169,6 +171,8 @@ func (c *Coordinator) checkLeadership() {
 		for _, p := range b.requests {
 			c.refuse(p, request.Unknown)
 		}
+	} else if b != nil && b.phase == publishing {
+		c.batch = nil // it ends after the delivery all the same
 	} else if b != nil {
 		b.abort()
 	}
@@ -266,7 +270,7 @@ type decisionWaiter struct {
 // Ended implements tablet.Waiter.
 func (w *decisionWaiter) Ended(o request.Outcome, replies [][]byte) {
 	if b := w.coordinator.batch; o == request.Done && b != nil && b.id == w.batch {
-		if n, _ := txn.Number(replies[0]); n == txn.Aborted {
+		if n, _ := txn.Number(replies[0]); n == txn.Aborted || b.phase == publishing {
 			replies = [][]byte{resp.AppendInt(nil, txn.Pending)}
 		}
 	}

@@ -9,6 +9,7 @@
 //	           of a script, and not with the batch.
 //	prepare    An entry in each tablet that was used validates what was read, locks these keys, and stores the changes.
 //	commit     An entry in tablet 0 decides, and stores the replies for retries. Then the clients are answered, and the next batch begins.
+//	publish    If the batch has messages for subscribers, it first waits for their delivery, with its keys locked (package notices).
 //	finish     An entry in each of the tablets applies the changes, and unlocks the keys.
 //
 // A batch that fails is repeated under a new id, and reads again. After a failed validation it reserves whole tablets, so that only a fault

@@ -116,12 +116,12 @@ func (k *call) costly() bool { return (k.coordinated || k.waited) && k.untouched
 
 // staysAtTablet reports whether a command on one tablet must not join a request to the coordinator.
 func (p *Plan) staysAtTablet(cmd request.Command) bool {
-	return cmd.Spec.Flags&eval.StaysAtTablet != 0 || p.alwaysWritable(&cmd)
+	return cmd.Spec.Flags&eval.StaysAtTablet != 0 || AlwaysWritable(p.slots, &cmd)
 }
 
-// alwaysWritable reports whether a command has only keys that are served without a leader. The coordinator and a second look need one.
-func (p *Plan) alwaysWritable(cmd *request.Command) bool {
-	l := p.slots.Layout()
+// AlwaysWritable reports whether a command has only keys that are served without a leader. The coordinator and a second look need one.
+func AlwaysWritable(slots *slot.Map, cmd *request.Command) bool {
+	l := slots.Layout()
 	return len(l.AllWritable()) > 0 && !cmd.UsesOtherKeys() && cmd.EachKey(l.TakesHints)
 }
 

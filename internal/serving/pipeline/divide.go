@@ -54,7 +54,7 @@ type part struct {
 func (p *Plan) placeDivided(k *call, cmd *request.Command, o Options) {
 	d := &divided{cmd: *cmd, options: o}
 	k.divided = d
-	if cmd.Spec.Flags&eval.Nested != 0 || p.rules.Coordinator && !p.rules.Divide && o.Level.Kind == request.Leader && !p.alwaysWritable(cmd) {
+	if cmd.Spec.Flags&eval.Nested != 0 || p.rules.Coordinator && !p.rules.Divide && o.Level.Kind == request.Leader && !AlwaysWritable(p.slots, cmd) {
 		d.looks = &looks{}
 	}
 	p.order.next(cmd, p.rules.Ordered)

@@ -1,6 +1,7 @@
 package watching
 
 import (
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -11,11 +12,12 @@ import (
 type Exec struct {
 	Content eval.Transaction
 
-	slots     *slot.Map
-	write     bool   // a command writes
-	tablet    uint32 // of all keys
-	known     bool   // there was a key
-	scattered bool   // the keys lie in several tablets
+	slots       *slot.Map
+	write       bool   // a command writes
+	needsLeader bool   // a command has a key that is not always writable
+	tablet      uint32 // of all keys
+	known       bool   // there was a key
+	scattered   bool   // the keys lie in several tablets
 }
 
 // NewExec returns an empty transaction for the given tablets, with room for so many commands.
@@ -26,7 +28,11 @@ func NewExec(slots *slot.Map, commands int) Exec {
 // Add adds a command. A command on the whole keyspace concerns all tablets.
 func (e *Exec) Add(spec *eval.Spec, database uint8, args [][]byte) {
 	e.Content.Commands = append(e.Content.Commands, eval.Command{Args: args, Database: database})
+	if spec.Publishes() { // a channel lies in no tablet
+		return
+	}
 	e.write = e.write || spec.IsWrite()
+	e.needsLeader = e.needsLeader || !pipeline.AlwaysWritable(e.slots, &request.Command{Args: args, Spec: spec, Database: database})
 	if e.slots.Len() == 1 {
 		return
 	}
@@ -35,6 +41,12 @@ func (e *Exec) Add(spec *eval.Spec, database uint8, args [][]byte) {
 	if !e.known { // a script, which may use any keys of its tablet
 		e.tablet = pipeline.TabletWithoutKeys(e.slots, request.Command{Args: args, Spec: spec, Database: database})
 	}
+}
+
+// TakesMessages reports whether the transaction's PUBLISH commands belong into it, so that they keep the order of the commits. Otherwise the
+// session publishes them after the reply: a transaction that only reads has no commit, and one on always-writable keys must not need a leader.
+func (e *Exec) TakesMessages(f format.Number) bool {
+	return f.Has(format.OrderedMessages) && e.write && e.needsLeader
 }
 
 // Watch adds the watched keys, after the commands. It uses them up. now is the newest layout that the node knows.

@@ -1,0 +1,37 @@
+package core
+
+import (
+	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/serving/notices"
+)
+
+// Package notices describes how the messages of log entries keep their order. This file connects it with the tablets.
+
+// publishEvents publishes the messages of the entries that were applied in this turn.
+func (c *Core) publishEvents() {
+	for _, g := range c.groups.Groups {
+		events, slots := g.TakeEvents(), g.Slots()
+		if len(c.groups.Splits) > 0 { // the tablet may have had more slots
+			slots = slot.All
+		}
+		c.notices.PublishEvents(events, slots)
+	}
+}
+
+// awaitDelivery lets the replies to a write wait for the messages of its tablet, if they have to.
+func (c *Core) awaitDelivery(p *tabletState, r *tablet.Request) {
+	if c.Format().Has(format.OrderedMessages) && notices.Waits(r.Commands) {
+		r.Waiter, p.mayPublish = c.notices.Wrap(p.group, r.Commands, r.Waiter), true
+	}
+}
+
+// publishes implements tablet.Config.Publishes.
+func (c *Core) publishes(p *tabletState) bool {
+	g := p.group
+	if p.id == System || !c.Format().Has(format.OrderedMessages) {
+		return false
+	}
+	return (p.mayPublish || c.notices.Notifies()) && g.Applied() < g.LastIndex() || c.notices.Undelivered(g.Slots()) != nil
+}
