@@ -172,6 +172,44 @@ func TestConsoleShowsData(t *testing.T) {
 	_, _ = io.Copy(io.Discard, rest) // an open page must not keep the node from stopping
 }
 
+// A visitor reaches every element of a collection, sees the groups of a stream, and finds keys by a pattern.
+func TestConsolePagesThroughValues(t *testing.T) {
+	t.Parallel()
+	m, v := startConsole(t)
+	c := m.client()
+	c.must(":1", "EVAL", `for i = 1, 300 do
+		redis.call('rpush', 'list', i) redis.call('sadd', 'set', 'e' .. i) redis.call('hset', 'hash', i, i)
+		redis.call('zadd', 'zset', i, i) redis.call('xadd', 'stream', i .. '-1', 'f', i)
+	end
+	redis.call('xgroup', 'create', 'stream', 'workers', 0)
+	redis.call('xreadgroup', 'group', 'workers', 'c', 'count', 7, 'streams', 'stream', '>')
+	return 1`, "0")
+	for _, key := range []string{"list", "set", "hash", "zset", "stream"} {
+		var page struct {
+			Rows [][]string
+			Next string
+		}
+		seen, rows, pages := map[string]bool{}, 0, 0
+		for ; pages == 0 || page.Next != "" && pages < 10; pages++ {
+			if err := json.Unmarshal([]byte(v.get(valuePath(key)+"&from="+page.Next, 200)), &page); err != nil {
+				t.Fatal(err)
+			}
+			for _, row := range page.Rows {
+				seen[row[0]] = true
+				rows++
+			}
+		}
+		if len(seen) != 300 || rows != 300 || pages < 2 || pages > 4 {
+			t.Errorf("%d pages of the %s have %d rows with %d of 300 elements", pages, key, rows, len(seen))
+		}
+	}
+	v.get(valuePath("stream"), 200, `"groups":[{"name":"workers","consumers":1,"pending":7,"delivered":"7-1","lag":293}]`)
+	v.get(valuePath("stream")+"&from=x", 400, `"error"`)
+	if page := v.get("/console/keys?match=*s?t", 200, `"name":"set"`, `"name":"zset"`); strings.Contains(page, `"list"`) {
+		t.Errorf("the pattern finds other keys: %s", page)
+	}
+}
+
 // A page must open a document of any width, and find a member that it does not list.
 func TestConsoleShowsDocumentsAndFilters(t *testing.T) {
 	t.Parallel()

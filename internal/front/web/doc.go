@@ -7,8 +7,8 @@
 //	stream     server-sent events: the status, the nodes, the tablets, the events and the last hour (see feeds)
 //	lookup     the way of a key through the ring
 //	routes     the fingers and successors of a node
-//	keys       a page of the keys with a prefix
-//	value      the beginning of a value, or one level of a JSON document
+//	keys       a page of the keys with a prefix, or that match a pattern
+//	value      a page of a collection, the beginning of a string, or one level of a JSON document
 //	notable    the hot keys, the largest collection, and the indexes
 //	keyspaces  the keyspaces with their promises and limits, and the families
 //	figures    each node's disk, memory, processor and connections, and the calls of each command

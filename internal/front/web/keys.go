@@ -46,15 +46,16 @@ type keyPage struct {
 
 var escapeGlob = strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`, "]", `\]`)
 
-// keys answers with the next keys that have a prefix. It leaves out the keys that the user may not read.
+// keys answers with the next keys that match a pattern, or else have a prefix. It leaves out the keys that the user may not read.
 func (c *Console) keys(q *query) (any, error) {
 	page, count := keyPage{Cursor: cmp.Or(q.Get("cursor"), "0")}, pageKeys
 	if q.Has("wide") {
 		count = wideScan
 	}
+	pattern := cmp.Or(q.Get("match"), escapeGlob.Replace(q.Get("prefix"))+"*")
 	var names []string
 	for range maxScans {
-		reply, err := q.do("SCAN", page.Cursor, "MATCH", escapeGlob.Replace(q.Get("prefix"))+"*", "COUNT", strconv.Itoa(count))
+		reply, err := q.do("SCAN", page.Cursor, "MATCH", pattern, "COUNT", strconv.Itoa(count))
 		if err != nil {
 			return nil, err
 		}

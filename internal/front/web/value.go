@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"encoding/base64"
 	"fmt"
 	"net/http"
@@ -12,42 +13,72 @@ import (
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
-// The console shows maxString bytes of a string, and maxElements of a collection.
+// The console shows maxString bytes of a string, and about maxElements of a collection at a time.
 const (
 	maxString   = 16 << 10
 	maxElements = 100
 )
 
-// value is the beginning of a value, as a table. Length counts all its bytes or elements. A type without a reader has
+// value is a page of a value, as a table. Length counts all its bytes or elements. A type without a reader has
 // only its bytes, and no columns.
 type value struct {
 	Type    string     `json:"type"`
 	Length  int64      `json:"length"`
 	Columns []string   `json:"columns"`
 	Rows    [][]string `json:"rows"`
+	// Next is the parameter from for the next page, or "" after the last one.
+	Next string `json:"next"`
+	// Groups has the first consumer groups of a stream, if the user may read them.
+	Groups []group `json:"groups,omitempty"`
 	// Nodes has one level of a JSON document instead of the table. Length then counts all nodes of that level.
 	Nodes []jsonNode `json:"nodes,omitzero"`
 }
 
-// reader says how to read a type: the command for its length, and that for its beginning with the arguments after the key.
+// group is a consumer group. Lag is nil if the stream does not know it.
+type group struct {
+	Name      string `json:"name"`
+	Consumers int64  `json:"consumers"`
+	Pending   int64  `json:"pending"`
+	Delivered string `json:"delivered"`
+	Lag       *int64 `json:"lag"`
+}
+
+// reader says how to read a type: the command for its length, and that for a page with the arguments after the key.
 type reader struct {
 	length, read string
-	args         []string
+	args         func(from string) []string
 	columns      []string
 }
 
 var (
-	elementCount, lastElement = strconv.Itoa(maxElements), strconv.Itoa(maxElements - 1)
+	elementCount = strconv.Itoa(maxElements)
 
 	readers = map[string]reader{
-		"string": {"STRLEN", "GETRANGE", []string{"0", strconv.Itoa(maxString + 3)}, []string{"Value"}}, // with the last character
-		"list":   {"LLEN", "LRANGE", []string{"0", lastElement}, []string{"Element"}},
-		"set":    {"SCARD", "SSCAN", []string{"0", "COUNT", elementCount}, []string{"Member"}},
-		"hash":   {"HLEN", "HSCAN", []string{"0", "COUNT", elementCount}, []string{"Field", "Value"}},
-		"zset":   {"ZCARD", "ZRANGE", []string{"0", lastElement, "WITHSCORES"}, []string{"Member", "Score"}},
-		"stream": {"XLEN", "XRANGE", []string{"-", "+", "COUNT", elementCount}, []string{"ID", "Fields"}},
+		"string": {"STRLEN", "GETRANGE", func(string) []string { return []string{"0", strconv.Itoa(maxString + 3)} }, []string{"Value"}}, // with the last character
+		"list":   {"LLEN", "LRANGE", byRank, []string{"Element"}},
+		"set":    {"SCARD", "SSCAN", byCursor, []string{"Member"}},
+		"hash":   {"HLEN", "HSCAN", byCursor, []string{"Field", "Value"}},
+		"zset":   {"ZCARD", "ZRANGE", func(from string) []string { return append(byRank(from), "WITHSCORES") }, []string{"Member", "Score"}},
+		"stream": {"XLEN", "XRANGE", byID, []string{"ID", "Fields"}},
 	}
 )
+
+// rankOf returns the rank at which a page begins. Anything but a rank stands for the first page.
+func rankOf(from string) int64 {
+	rank, _ := strconv.ParseUint(from, 10, 62)
+	return int64(rank)
+}
+
+func byRank(from string) []string {
+	return []string{strconv.FormatInt(rankOf(from), 10), strconv.FormatInt(rankOf(from)+maxElements-1, 10)}
+}
+
+func byCursor(from string) []string { return []string{cmp.Or(from, "0"), "COUNT", elementCount} }
+
+// byID asks for one more entry, which begins the next page.
+func byID(from string) []string {
+	return []string{cmp.Or(from, "-"), "+", "COUNT", strconv.Itoa(maxElements + 1)}
+}
 
 func readValue(q *query) (any, error) {
 	id, err := base64.RawURLEncoding.DecodeString(q.Get("id"))
@@ -79,18 +110,50 @@ func readValue(q *query) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	content, err := q.do(append([]string{r.read, name}, r.args...)...)
+	from := q.Get("from")
+	content, err := q.do(append([]string{r.read, name}, r.args(from)...)...)
 	if err != nil {
 		return nil, err
 	}
 	v := value{Type: string(kind.Text), Columns: r.columns, Rows: [][]string{}}
 	v.Length, _ = length.Int()
-	for row := range slices.Chunk(cells(v.Type, content), len(v.Columns)) {
-		if len(v.Rows) < maxElements {
-			v.Rows = append(v.Rows, row)
+	v.Rows = slices.AppendSeq(v.Rows, slices.Chunk(cells(v.Type, content), len(v.Columns)))
+	switch v.Type {
+	case "list", "zset":
+		if end := rankOf(from) + maxElements; end < v.Length {
+			v.Next = strconv.FormatInt(end, 10)
 		}
+	case "set", "hash":
+		if cursor := string(content.Elems[0].Text); cursor != "0" {
+			v.Next = cursor
+		}
+	case "stream":
+		if len(v.Rows) > maxElements {
+			v.Rows, v.Next = v.Rows[:maxElements], v.Rows[maxElements][0]
+		}
+		v.Groups, err = readGroups(q, name)
 	}
-	return v, nil
+	return v, err
+}
+
+// readGroups sends no command that the user may not run, which would fill the ACL LOG.
+func readGroups(q *query, stream string) (groups []group, err error) {
+	command := []string{"XINFO", "GROUPS", stream}
+	if q.visitor.Check(q.database, command...) != nil {
+		return nil, nil
+	}
+	reply, err := q.do(command...)
+	for _, info := range keepFirst(reply.Elems, maxElements) {
+		g := group{
+			Name: display(string(field(info, "name").Text), maxText), Consumers: number(info, "consumers"), Pending: number(info, "pending"),
+			Delivered: string(field(info, "last-delivered-id").Text),
+		}
+		if lag, known := field(info, "lag").Int(); known {
+			g.Lag = &lag
+		}
+		groups = append(groups, g)
+	}
+	return groups, err
 }
 
 // cells returns the texts in the reply of a reader, row by row.

@@ -62,6 +62,9 @@ export const meter = (value, limit, text, remark, warns = true) => html("div", {
 /** @param {string} text */
 export const code = (text) => html("code", {}, text);
 
+/** @param {string} text that is cut off if it is too long */
+export const oneLine = (text) => html("span", { class: "one-line", title: text }, text);
+
 /** @param {Child[]} children */
 export const note = (...children) => html("p", { class: "quiet" }, ...children);
 

@@ -1,13 +1,14 @@
-// Lists the keys with a prefix, page by page.
+// Lists the keys with a prefix or a pattern, page by page.
 
 import { get, latestOnly } from "./api.js";
-import { byId, fieldsOf, fill, html, note, onChoice, onSubmit, problem, table } from "./dom.js";
+import { byId, fill, html, note, onChoice, onSubmit, problem, table } from "./dom.js";
 import { bytes, duration, plural, typeName } from "./format.js";
 import { badge, tabletOf } from "./nodes.js";
+import { typedSearch } from "./search.js";
 import { keyButton, showValue } from "./value.js";
 
 const begin = latestOnly();
-let search = fieldsOf("search");
+let search = typedSearch();
 /** The cursors of the pages up to the present one. */
 let cursors = ["0"];
 /** @type {KeyPage | undefined} */
@@ -53,8 +54,8 @@ function turnTo(wanted) {
   loadKeys();
 }
 
-onSubmit("search", (fields) => {
-  search = fields;
+onSubmit("search", () => {
+  search = typedSearch();
   turnTo(["0"]);
 });
 byId("next").addEventListener("click", () => page && turnTo([...cursors, page.cursor]));

@@ -1,8 +1,9 @@
 // Finds the largest keys with a prefix. It reads the size of each one, so it runs only on request.
 
 import { get, latestOnly } from "./api.js";
-import { byId, fieldsOf, fill, onChoice, problem, table } from "./dom.js";
+import { byId, fill, onChoice, problem, table } from "./dom.js";
 import { bytes, plural, typeName } from "./format.js";
+import { typedSearch } from "./search.js";
 import { keyButton, showValue } from "./value.js";
 
 const shown = 10;
@@ -22,7 +23,7 @@ async function measure() {
   const isLatest = begin();
   setRunning(!running);
   if (!running) return;
-  const search = fieldsOf("search");
+  const search = typedSearch();
   let cursor = "0", measured = 0;
   db = search.db;
   largest = [];

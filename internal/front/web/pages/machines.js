@@ -2,7 +2,7 @@
 
 import { byId, fill, html, meter, note, onChoice, problem, table } from "./dom.js";
 import { bytes, count, duration, rounded } from "./format.js";
-import { badge, members, short, stateOf } from "./nodes.js";
+import { badge, goneFirst, short, stateOf } from "./nodes.js";
 import { poll } from "./poll.js";
 import { state } from "./stream.js";
 
@@ -43,7 +43,7 @@ function drawNodes() {
   if (state.refused.members) return fill(byId("usage-of-nodes"), note(state.refused.members));
   const answered = new Map(figures?.nodes.map((n) => [n.node, n]));
   const reasons = new Map(figures?.missing_nodes.map((n) => [n.id, n.why]));
-  const rows = members().map((m) => {
+  const rows = goneFirst().map((m) => {
     const n = answered.get(m.id);
     const why = reasons.has(m.id) && html("span", { class: "warn" }, `No figures: it ${reasons.get(m.id)}`);
     return [html("div", {}, badge(m.id), html("div", { class: "quiet" }, m.addr)), m.zone || "–", stateOf(m), roundTrips(m.id), ...(n ? cells(n) : [why, "", "", "", ""])];

@@ -3,8 +3,8 @@
 import { html, svg } from "./dom.js";
 import { state } from "./stream.js";
 
-/** The lightness and the hue of each colour. Red is left out, because it means a failure. */
-const palette = [[0.6, 258], [0.72, 60], [0.66, 165], [0.58, 308], [0.84, 100], [0.8, 210], [0.78, 345], [0.52, 135], [0.5, 70], [0.78, 285]];
+/** The lightness and the hue of each colour. Green, yellow, orange and red are left out, because they mean states. */
+const palette = [[0.58, 258], [0.8, 215], [0.56, 318], [0.8, 295], [0.44, 275], [0.74, 335], [0.58, 222], [0.74, 255], [0.44, 325], [0.64, 292]];
 /** The outlines of the zones' marks, with a radius of about 1: a circle, a square, a triangle, a diamond, a triangle on its tip, a cross. */
 const shapes = ["M-1 0a1 1 0 1 0 2 0a1 1 0 1 0-2 0z", "M-.88-.88h1.76v1.76h-1.76z", "M0-1.15l1.15 2h-2.3z", "M0-1.2l1.2 1.2l-1.2 1.2l-1.2-1.2z",
   "M0 1.15l1.15-2h-2.3z", "M-.4-1.1h.8v.7h.7v.8h-.7v.7h-.8v-.7h-.7v-.8h.7z"];
@@ -15,6 +15,9 @@ export const members = () => (state.members?.nodes ?? []).toSorted((a, b) =>
 
 /** @param {Member} member */
 export const isGone = (member) => member.state === "suspect" || member.state === "down";
+
+/** Returns the members for a list, which may be cut off: first those that do not answer. */
+export const goneFirst = () => members().toSorted((a, b) => Number(isGone(b)) - Number(isGone(a)));
 
 /** @type {Map<string, {colour: string, shape: string}>} */
 let marks = new Map();
@@ -27,7 +30,7 @@ let marked;
 const turns = new Map();
 
 /**
- * Returns a node's mark. Each node has a colour, and each zone a shape.
+ * Returns a node's mark. Each node has a colour, which is red while it does not answer, and each zone a shape.
  * @param {string} id
  */
 export function markOf(id) {
@@ -38,7 +41,7 @@ export function markOf(id) {
     marks = new Map(all.map((m) => {
       if (!turns.has(m.id)) turns.set(m.id, turns.size);
       const [lightness, hue] = palette[Number(turns.get(m.id)) % palette.length];
-      return [m.id, { colour: `oklch(${lightness} 0.14 ${hue})`, shape: shapes[zones.indexOf(m.zone) % shapes.length] }];
+      return [m.id, { colour: isGone(m) ? "var(--bad)" : `oklch(${lightness} 0.14 ${hue})`, shape: shapes[zones.indexOf(m.zone) % shapes.length] }];
     }));
   }
   return marks.get(id) ?? { colour: "gray", shape: shapes[0] };

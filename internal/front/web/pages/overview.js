@@ -1,13 +1,13 @@
 // The view Overview.
 
 import { drawCharts } from "./charts.js";
-import { byId, code, fill, html, note, table } from "./dom.js";
+import { byId, code, fill, html, note, oneLine, table } from "./dom.js";
 import { bytes, clock, count, duration, plural, rounded } from "./format.js";
 import { describeHealth } from "./health.js";
-import { badge, consoleLink, isGone, members, short, stateOf } from "./nodes.js";
+import { badge, consoleLink, goneFirst, isGone, members, short, stateOf } from "./nodes.js";
 import { state } from "./stream.js";
 
-/** @type {(name: string, value: string, remark: Child) => HTMLElement} */
+/** @type {(name: string, value: Child, remark: Child) => HTMLElement} */
 const figure = (name, value, remark) => html("div", { class: "card" }, html("dt", {}, name), html("dd", {}, value), html("dd", {}, remark));
 
 /** @param {number} ms since 1970 */
@@ -24,7 +24,7 @@ function figures({ nodes, tablets, backups: { latest, failed, archive }, upgrade
     figure("Tablets", count(tablets.total), state.members && `${plural(state.members.replicas, "replica")} each`),
     figure("Keys", count(tablets.keys), `${bytes(tablets.bytes)} of data${tablets.unavailable > 0 ? ", in the tablets with a leader" : ""}`),
     state.tablets.length > 0 && figure("Reads / writes", `${rate("reads")} / ${rate("writes")}`, "a second, at the leaders"),
-    figure("Version", versions.size === 1 ? [...versions][0] : `${versions.size} versions`, `format ${upgrade.format}`),
+    figure("Version", versions.size === 1 ? oneLine([...versions][0]) : `${versions.size} versions`, `format ${upgrade.format}`),
     figure("Latest backup", latest ? `${since(latest.time_ms)} ago` : "None",
       failed ? html("span", { class: "bad" }, "the latest attempt has failed") : latest ? `${plural(latest.keys, "key")}, ${bytes(latest.bytes)}` : "see quord backup"),
     archive && figure("Continuous backup", archive.time_ms ? `${since(archive.time_ms)} old` : "Starting",
@@ -34,8 +34,8 @@ function figures({ nodes, tablets, backups: { latest, failed, archive }, upgrade
 
 function nodeTable() {
   const versions = new Map(state.health?.status.upgrade.nodes?.map((n) => [short(n.id), n.version]));
-  return table(["Node", "State", "Address", "Zone", "Version", "Console"], members().map((m) =>
-    [badge(m.id), stateOf(m), m.addr, m.zone || "–", versions.get(m.id) || "–", m.id === state.self ? "this page" : m.http_addr && !isGone(m) && consoleLink(m)]));
+  return table(["Node", "State", "Address", "Zone", "Version", "Console"], goneFirst().map((m) =>
+    [badge(m.id), stateOf(m), m.addr, m.zone || "–", oneLine(versions.get(m.id) || "–"), m.id === state.self ? "this page" : m.http_addr && !isGone(m) && consoleLink(m)]));
 }
 
 /** @type {View} */

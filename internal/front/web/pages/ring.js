@@ -7,7 +7,7 @@ import { bytes, count, plural } from "./format.js";
 import { radius, slotAt } from "./geometry.js";
 import { describeHealth } from "./health.js";
 import { describeLookup, drawLookup } from "./lookup.js";
-import { badge, colourKey, members, stateOf, tabletOf } from "./nodes.js";
+import { badge, colourKey, goneFirst, members, stateOf, tabletOf } from "./nodes.js";
 import { routeLayer, showRoutes } from "./routes.js";
 import { state } from "./stream.js";
 
@@ -29,7 +29,7 @@ function nodeTable() {
     leads[t.leader] = (leads[t.leader] ?? 0) + 1;
     for (const id of t.replicas) holds[id] = (holds[id] ?? 0) + 1;
   }
-  return table(["Node", "State", "Zone", "Address", "#Leads", "#Holds"], members().map((m) => [
+  return table(["Node", "State", "Zone", "Address", "#Leads", "#Holds"], goneFirst().map((m) => [
     html("button", { class: "link", "data-id": m.id, "aria-pressed": String(m.id === chosen) }, badge(m.id)),
     stateOf(m), m.zone || "–", m.addr, count(leads[m.id] ?? 0), count(holds[m.id] ?? 0)]));
 }

@@ -42,7 +42,8 @@ interface HotKey extends Named { db: number; reads: number; writes: number; copi
 interface NotableKeys { hot: HotKey[]; largest: { key: string; database: number; type: string; bytes: number } | null; indexes: Index[] }
 interface Key extends Named { type: string; bytes: number | null; ttl_ms: number | null; slot: number }
 interface KeyPage { keys: Key[]; cursor: string }
-interface Value { type: string; length: number; columns: string[]; rows: string[][]; nodes?: JSONNode[] }
+interface Group { name: string; consumers: number; pending: number; delivered: string; lag: number | null }
+interface Value { type: string; length: number; columns: string[]; rows: string[][]; next: string; groups?: Group[]; nodes?: JSONNode[] }
 interface JSONNode { name: string; type: string; bytes: number; text: string; path: string }
 interface Limit {
   maxmemory: number; keys: number; bytes: number; counted_percent: number; full: boolean; hits: number; misses: number; evictions: number;

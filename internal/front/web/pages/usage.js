@@ -1,9 +1,10 @@
 // Shows the keys and bytes by prefix. A measurement reads thousands of keys, so it runs only on request.
 
 import { get, latestOnly } from "./api.js";
-import { byId, code, fieldsOf, fill, html, note, problem } from "./dom.js";
+import { byId, code, fill, html, note, problem } from "./dom.js";
 import { bytes, plural, rounded } from "./format.js";
 import { missingNodes } from "./nodes.js";
+import { typedPrefix } from "./search.js";
 
 const begin = latestOnly();
 
@@ -58,7 +59,7 @@ byId("measure-usage").addEventListener("click", async () => {
   fill(byId("usage-state"), "Measuring…");
   try {
     /** @type {Usage} */
-    const usage = await get("usage", { prefix: fieldsOf("search").prefix });
+    const usage = await get("usage", { prefix: typedPrefix() });
     if (!isLatest()) return;
     const measured = usage.databases.reduce((sum, root) => sum + root.measured, 0);
     fill(byId("usage"), ...describe(usage));
