@@ -538,7 +538,7 @@ func TestOperatorsWaitForHints(t *testing.T) {
 
 	var why error
 	var status admin.Status
-	n.Do(func(c *core.Core) { c.Expendable(func(err error) { why = err }) })
+	n.Do(func(c *core.Core) { c.Expendable(func(_ string, err error) { why = err }) })
 	w.nodes[0].Do(func(c *core.Core) { status = c.StatusInfo() })
 	w.run(5 * time.Second)
 	if why == nil || !strings.Contains(why.Error(), "holds 1 hint") || status.Healthy || status.WaitingHints != 1 {

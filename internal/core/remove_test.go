@@ -29,12 +29,19 @@ func address(via, of *sim.Machine) string {
 }
 
 // expendable asks a node whether the cluster can tolerate its loss.
-func (w *world) expendable(n *sim.Machine) (err error) {
+func (w *world) expendable(n *sim.Machine) error {
+	w.t.Helper()
+	_, err := w.expendableBut(n)
+	return err
+}
+
+// expendableBut is like expendable, and also returns the caveat.
+func (w *world) expendableBut(n *sim.Machine) (caveat string, err error) {
 	w.t.Helper()
 	ended := false
-	n.Do(func(c *core.Core) { c.Expendable(func(e error) { err, ended = e, true }) })
+	n.Do(func(c *core.Core) { c.Expendable(func(text string, e error) { caveat, err, ended = text, e, true }) })
 	w.until(5*time.Second, "an answer", func() bool { return ended })
-	return err
+	return caveat, err
 }
 
 // Two of five nodes are dead with intact disks. The removal of either one would leave tablets without a majority for

@@ -120,7 +120,7 @@ func (c *Core) ownStatus() wire.NodeStatus {
 	p.SlowScript, p.ScriptMicros = slow.Name[:min(len(slow.Name), maxScriptName)], uint64(slow.Work)/1000
 	c.updatePlacement()
 	wanted, median := wantedVoters(c.members), c.clocks.Median()
-	if g := c.system.group; g != nil && g.Serving() {
+	if g := c.system.group; g != nil && c.node.Answers(g) {
 		lacking := func(id ident.NodeID) bool {
 			r, ok := g.Descriptor().Find(id)
 			return !ok || r.Role != tablet.Voter
@@ -137,7 +137,7 @@ func (c *Core) ownStatus() wire.NodeStatus {
 		if g.Initialized() {
 			p.Holds++
 		}
-		if !g.Serving() {
+		if !c.node.Answers(g) {
 			continue
 		}
 		if pl.oversized {
@@ -316,7 +316,7 @@ func (c *Core) StatusInfo() admin.Status {
 	count(t.Moving, "tablet is", "tablets are", " being moved")
 	count(pending, "tablet has", "tablets have", " to be compared with the placement, which has changed")
 	count(out.Nodes.Suspect, "node does", "nodes do", " not answer")
-	advice := c.advice.Majority()
+	advice := c.advice.Majority(t.Unavailable)
 	if advice == "" && t.Unavailable > 0 {
 		advice = c.advice.Absence()
 	}
@@ -380,7 +380,17 @@ func (c *Core) workers() []admin.Worker {
 	s := admin.Worker{Name: "send snapshots", State: "idle", Total: int64(len(c.transfers.out))}
 	if s.Total > 0 {
 		s.State, s.BytesPerSec = "running", c.transfers.sent.at(c.now.Mono)
-		s.EtaSec = c.transfers.left() / max(s.BytesPerSec, 1)
+		var left uint64
+		for _, to := range c.transfers.receivers() {
+			if c.members.Live(to.Node) {
+				left += to.Bytes
+			} else {
+				s.State, s.Why = "waiting", "a node that does not answer"
+			}
+		}
+		if s.State == "running" {
+			s.EtaSec = int64(left) / max(s.BytesPerSec, 1)
+		}
 	}
 	r := admin.Worker{Name: "receive snapshots", State: "idle", Total: int64(len(c.transfers.in))}
 	if r.Total > 0 {

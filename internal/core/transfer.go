@@ -92,14 +92,6 @@ func (m *transfers) dueAt() time.Duration {
 	return next
 }
 
-// left returns about how many bytes the receivers of this node's snapshots have yet to store.
-func (m *transfers) left() (bytes int64) {
-	for _, o := range m.out {
-		bytes += max(o.bytes-o.storedBytes, 0)
-	}
-	return bytes
-}
-
 // receivers returns the receivers of the outgoing snapshots, in any order.
 func (m *transfers) receivers() (all []lag.Replica) {
 	for _, o := range m.out {

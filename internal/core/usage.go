@@ -152,7 +152,7 @@ const maxImportant = 8
 
 // importantTablets returns the first ones by importance of the tablets that this node leads, ascending by number.
 func (c *Core) importantTablets() []survey.Tablet {
-	serves := func(p *tabletState) bool { return p.group != nil && p.group.Serving() }
+	serves := func(p *tabletState) bool { return p.group != nil && c.node.Answers(p.group) }
 	var all survey.Load
 	for _, p := range c.tablets {
 		if serves(p) {

@@ -482,12 +482,9 @@ func (n *Node) Ready() error {
 
 var errNotListening = errors.New("this node does not accept clients yet")
 
-// expendable returns nil if the cluster tolerates the loss of this node, or the reason why it does not.
-func (n *Node) expendable(ctx context.Context) error {
-	_, err := ask(ctx, n.worker, func(c *core.Core, done func(struct{}, error)) {
-		c.Expendable(func(err error) { done(struct{}{}, err) })
-	})
-	return err
+// expendable is httpd.Config.Expendable.
+func (n *Node) expendable(ctx context.Context) (caveat string, err error) {
+	return ask(ctx, n.worker, (*core.Core).Expendable)
 }
 
 // joined returns nil if this node is part of the ring.

@@ -79,6 +79,10 @@ func (h *Host) HasMajority(g *tablet.Group) bool {
 	return g.Descriptor().Majority(func(r tablet.Replica) bool { return h.Members.Live(r.Node) })
 }
 
+// Answers reports whether a replica leads, and can serve clients. A quiescent leader that has lost its majority keeps its role, but it
+// refuses every request.
+func (h *Host) Answers(g *tablet.Group) bool { return g.Serving() && !g.Stuck() && h.HasMajority(g) }
+
 // Rank is this node's position among the connected voters of a group. It staggers their election campaigns.
 func (h *Host) Rank(g *tablet.Group) int {
 	rank := 0

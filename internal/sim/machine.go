@@ -143,6 +143,12 @@ func (m *Machine) wipe() {
 	m.w.byID[m.dir.id] = m
 }
 
+// LoseDisk cuts the power, and gives the machine an empty directory. It keeps its addresses.
+func (m *Machine) LoseDisk() {
+	m.Cut()
+	m.wipe()
+}
+
 // copyOf returns a copy of the directory like a disk backup: only durable data.
 func (m *Machine) copyOf() directory {
 	d := m.dir

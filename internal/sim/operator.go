@@ -185,7 +185,7 @@ func renew(r *run, f Fault) {
 		}
 		p, id, answered := old.proc, old.dir.id, false
 		p.post(func() {
-			p.core.Expendable(func(err error) {
+			p.core.Expendable(func(_ string, err error) {
 				answered = true
 				if err != nil || r.epoch != epoch || old.proc != p {
 					r.w.after(200*ms, next)

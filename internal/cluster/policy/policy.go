@@ -33,6 +33,14 @@ type Policy struct {
 // Sets reports whether the keyspace sets any policy.
 func (p Policy) Sets() bool { return p.Read != nil || p.Copies != 0 || p.Limited() }
 
+// Needs returns the number of replicas without which writes or reads of the keyspace answer NOQUORUM, or 0 if it sets none.
+func (p Policy) Needs() int {
+	if p.Read != nil {
+		return max(p.Copies, int(p.Read.Replicas))
+	}
+	return p.Copies
+}
+
 // Policies are the policies of all keyspaces: longer prefixes before shorter ones, then databases. They are never changed in place.
 type Policies []Policy
 

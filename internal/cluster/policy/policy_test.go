@@ -126,7 +126,10 @@ func TestPromises(t *testing.T) {
 		{Policy{Read: quorum(0)}, "A read sees every acknowledged write. " + two},
 		{Policy{Read: quorum(1)}, "A read may miss the latest writes: it asks 1 of 3 replicas, a write is on 2, and 1 + 2 is not more than 3. " + two},
 		{Policy{Read: quorum(1), Copies: 3}, "A read sees every acknowledged write: it asks 1 of 3 replicas, a write is on 3, and 1 + 3 is more than 3. " +
-			"An acknowledged write is on the disks of all 3 replicas, and is lost only if all of these disks are."},
+			"An acknowledged write is on the disks of all 3 replicas, and is lost only if all of these disks are. " +
+			"While the node of one replica is away, as in each restart and upgrade, writes answer NOQUORUM."},
+		{Policy{Read: quorum(3)}, "A read sees every acknowledged write: it asks 3 of 3 replicas, a write is on 2, and 3 + 2 is more than 3. " + two +
+			" While the node of one replica is away, as in each restart and upgrade, reads answer NOQUORUM."},
 		{Policy{Read: stale(5 * time.Second)}, "A read may miss the writes of the last 5s. " + two},
 		{Policy{Read: session}, "A read may miss recent writes that were made through other nodes, but is never older than any reply of the same node. " + two},
 		{Policy{Copies: 2}, two},

@@ -2,6 +2,7 @@ package policy
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -24,6 +25,9 @@ func (p Policies) Promise(k slot.Keyspace, replicas int) string {
 	}
 	if own := p.Of(k); own.Limited() {
 		promise = own.Promise() + " " + promise
+	}
+	if failing := p.Of(k).failing(replicas); failing != "" && replicas > majority(replicas) && copies <= replicas {
+		promise += " While the node of one replica is away, as in each restart and upgrade, " + failing + " answer NOQUORUM."
 	}
 	return promise
 }
@@ -60,4 +64,36 @@ func writePromise(copies, replicas int) string {
 	}
 	return fmt.Sprintf("An acknowledged write is on the disks of at least %d of %d replicas, and is lost only if all of these disks are.",
 		copies, replicas)
+}
+
+// failing names the requests that need so many replicas or more: "writes", "reads", both, or "".
+func (p Policy) failing(replicas int) string {
+	writes, reads := p.Copies >= replicas, p.Read != nil && int(p.Read.Replicas) >= replicas
+	switch {
+	case writes && reads:
+		return "writes and reads"
+	case writes:
+		return "writes"
+	case reads:
+		return "reads"
+	}
+	return ""
+}
+
+// maxNamed bounds the keyspaces in a sentence.
+const maxNamed = 5
+
+// NeedingAll names the keyspaces whose requests need all of so many replicas, as in `writes of prefix "order:"`. It returns "" if there
+// are none.
+func (p Policies) NeedingAll(replicas int) string {
+	var named []string
+	for _, own := range p {
+		if failing := own.failing(replicas); failing != "" {
+			named = append(named, fmt.Sprintf("%s of %s", failing, own.Keyspace))
+		}
+	}
+	if more := len(named) - maxNamed; more > 0 {
+		named = append(named[:maxNamed], fmt.Sprintf("requests of %d more keyspaces", more))
+	}
+	return strings.Join(named, ", and ")
 }

@@ -33,8 +33,8 @@ type Config struct {
 	// nil, Ready answers.
 	Serving func() error
 	// Expendable returns nil if the cluster tolerates the loss of this node, or the reason why it does not. It may
-	// query other nodes for a few seconds. If it is nil, the node is never expendable.
-	Expendable func(context.Context) error
+	// query other nodes for a few seconds. If it is nil, the node is never expendable. A caveat tells what fails all the same.
+	Expendable func(context.Context) (caveat string, err error)
 	// Gate lets clients use HTTPS. It may be nil.
 	Gate *secure.Gate
 	// Login reports whether a user may read /metrics. If it is nil, that page is open to all.
@@ -69,7 +69,7 @@ func Handler(cfg Config) http.Handler {
 	}
 	ready, serving := &probe{ask: cfg.Ready}, &probe{ask: cfg.Serving}
 	if cfg.Expendable == nil {
-		cfg.Expendable = func(context.Context) error { return errors.New("this node cannot tell") }
+		cfg.Expendable = func(context.Context) (string, error) { return "", errors.New("this node cannot tell") }
 	}
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", withLogin(cfg, metricsHandler(cfg)))
@@ -93,11 +93,16 @@ func Handler(cfg Config) http.Handler {
 	mux.HandleFunc("GET /expendable", func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithTimeout(r.Context(), expendableTimeout)
 		defer cancel()
-		if err := cfg.Expendable(ctx); err != nil {
+		caveat, err := cfg.Expendable(ctx)
+		if err != nil {
 			answer(w, http.StatusServiceUnavailable, "not expendable: "+err.Error())
 			return
 		}
-		answer(w, http.StatusOK, "expendable: every tablet keeps a majority of up-to-date replicas without this node")
+		text := "expendable: every tablet keeps a majority of up-to-date replicas without this node"
+		if caveat != "" {
+			text += ". But " + caveat
+		}
+		answer(w, http.StatusOK, text)
 	})
 	if cfg.Pages != nil {
 		for _, pattern := range []string{"/{$}", "/pages/", "/console/", "/debug/pprof/"} {

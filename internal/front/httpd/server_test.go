@@ -40,8 +40,8 @@ func TestHealthAndReadiness(t *testing.T) {
 	if code, body := get(t, h, "GET", "/expendable"); code != 503 || !strings.HasPrefix(body, "not expendable: ") {
 		t.Errorf("without Expendable: %d %q", code, body)
 	}
-	bearable := Handler(Config{Expendable: func(context.Context) error { return nil }})
-	if code, body := get(t, bearable, "GET", "/expendable"); code != 200 || !strings.HasPrefix(body, "expendable: ") {
+	bearable := Handler(Config{Expendable: func(context.Context) (string, error) { return "some writes fail", nil }})
+	if code, body := get(t, bearable, "GET", "/expendable"); code != 200 || !strings.HasPrefix(body, "expendable: ") || !strings.Contains(body, "But some writes fail") {
 		t.Errorf("expendable: %d %q", code, body)
 	}
 	if code, _ := get(t, h, "GET", "/healthz"); code != 200 {

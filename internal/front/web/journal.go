@@ -49,7 +49,7 @@ func (j *journal) observe(now time.Time, status admin.Status, members Members) h
 		note("", "This node has started")
 	}
 	j.seen, j.status, j.members = true, status, members.Nodes
-	return health{status, j.events, j.repair.advance(now, max(status.Tablets.UnderReplicated, status.Tablets.Moving))}
+	return health{status, j.events, j.repair.advance(now, max(status.Tablets.UnderReplicated, status.Tablets.Moving), status.Tablets.Unavailable)}
 }
 
 type noteFunc func(tone, format string, args ...any)
@@ -115,9 +115,10 @@ func compareStatus(before, now *admin.Status, note noteFunc) {
 	}
 }
 
-// advance takes the number of tablets that are left. It returns the progress, or nil if none are.
-func (r *repair) advance(now time.Time, left int) *repair {
-	if left == 0 {
+// advance takes the number of tablets that are left. It returns the progress, or nil if none are. It also returns nil while tablets are
+// unavailable: no leader counts those as left, and their copies cannot end.
+func (r *repair) advance(now time.Time, left, unavailable int) *repair {
+	if left == 0 || unavailable > 0 {
 		*r = repair{}
 		return nil
 	}

@@ -135,6 +135,21 @@ func (p *Summary) Without(node ident.NodeID, members []ident.NodeID) Loss {
 	return l
 }
 
+// Short returns the number of tablets that would keep fewer than needed up-to-date voters without a node, although they have enough
+// other voters. So waiting can help them.
+func (p *Summary) Short(node ident.NodeID, needed int) (tablets int) {
+	for number := range p.slots.Tablets() {
+		t, others, upToDate := p.Tablet(number), 0, 0
+		for _, r := range t.Replicas {
+			if r.Role.Votes() && r.Node != node {
+				others, upToDate = others+1, upToDate+count(r.UpToDate)
+			}
+		}
+		tablets += count(t.Holds(node) && others >= needed && upToDate < needed)
+	}
+	return tablets
+}
+
 func (p *Summary) effect(t *Tablet, node ident.NodeID, members []ident.NodeID) (f Effect) {
 	if len(t.Replicas) == 0 {
 		return Effect{Leaderless: true}

@@ -88,8 +88,12 @@ func (c *Advice) StillVoting() string {
 		return ""
 	}
 	slices.SortFunc(absent, ident.NodeID.Compare)
-	return fmt.Sprintf("the replicas of %s, down for more than %v, count until other nodes take their place: "+
-		"bring it back, add a node, or run `quord remove %s`", c.List(absent), c.Node.Members.Registry().Settings().ReplaceAfter, absent[0].Short())
+	others := "bring it back, add a node, or "
+	if _, taken := c.heir(absent[0]); taken {
+		others = "add a node, or "
+	}
+	return fmt.Sprintf("the replicas of %s, down for more than %v, count until other nodes take their place: %srun `quord remove %s`",
+		c.List(absent), c.Node.Members.Registry().Settings().ReplaceAfter, others, absent[0].Short())
 }
 
 // DeadNodes names each member that does not answer and has not been down for --replace-after, with the operator's next step. It
@@ -111,6 +115,11 @@ func (c *Advice) DeadNodes() (lines []string) {
 		otherwise = "add a node: too few are left for all replicas"
 	}
 	for _, id := range dead[:min(len(dead), maxNames)] {
+		if _, taken := c.heir(id); taken {
+			lines = append(lines, fmt.Sprintf("%s does not answer. If its directory is lost, run `quord remove %s`; otherwise %s",
+				c.Describe(id), id.Short(), otherwise))
+			continue
+		}
 		lines = append(lines, fmt.Sprintf("%s does not answer: start it again, or %s. If it is gone for good, run `quord remove %s`",
 			c.Describe(id), otherwise, id.Short()))
 	}

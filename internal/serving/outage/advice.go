@@ -43,8 +43,8 @@ func (c *Advice) MissingVoters(t uint32) (away []ident.NodeID) {
 }
 
 // Majority names the disconnected nodes that leave tablets without a majority, and the operator's next step. It
-// returns "" if all groups of this node have a majority.
-func (c *Advice) Majority() string {
+// returns "" if all groups of this node have a majority. unavailable is the number of tablets without a leader in the whole cluster.
+func (c *Advice) Majority(unavailable int) string {
 	var away []ident.NodeID
 	var bereft []uint32
 	before := false
@@ -75,16 +75,55 @@ func (c *Advice) Majority() string {
 	if len(bereft) > 0 {
 		groups = append(groups, serving.Plural(len(bereft), "tablet", "tablets")+" ("+tabletList(bereft)+")")
 	}
+	elsewhere := unavailable - len(bereft)
+	if elsewhere > 0 {
+		groups = append(groups, "perhaps "+serving.Plural(elsewhere, "tablet", "tablets")+" that `quord status` at other nodes names")
+	}
 	verb := "have"
-	if system && len(bereft) == 0 || !system && len(bereft) == 1 {
+	if len(groups) == 1 && len(bereft) <= 1 {
 		verb = "has"
 	}
-	text := fmt.Sprintf("%s %s lost the majority of the replicas: start %s again. If their disks are lost for good, ",
-		strings.Join(groups, " and "), verb, c.List(away))
+	text := fmt.Sprintf("%s %s lost the majority of the replicas: %s. If their disks are lost for good, ",
+		strings.Join(groups, " and "), verb, c.start(away))
 	if system || before {
 		return text + RecoverAll
 	}
 	return text + fmt.Sprintf("`quord recover --tablet %d` goes on with the replica that is left", bereft[0])
+}
+
+// start returns the advice to start some nodes. It makes no sense to start one at an address that another member has now.
+func (c *Advice) start(away []ident.NodeID) string {
+	var steps []string
+	var free, taken []ident.NodeID
+	for _, id := range away {
+		if _, found := c.heir(id); found {
+			taken = append(taken, id)
+		} else {
+			free = append(free, id)
+		}
+	}
+	if len(free) > 0 {
+		steps = append(steps, "start "+c.List(free)+" again")
+	}
+	if len(taken) > 0 {
+		steps = append(steps, "find the directory of "+c.List(taken)+", which can serve at another address")
+	}
+	return strings.Join(steps, ", or ")
+}
+
+// heir returns the connected member that has the address of a disconnected one. That is usual after the loss of a disk.
+func (c *Advice) heir(id ident.NodeID) (heir ident.NodeID, found bool) {
+	reg := c.Node.Members.Registry()
+	dead, listed := reg.Member(id)
+	if !listed || c.Node.Members.Live(id) {
+		return heir, false
+	}
+	for _, m := range reg.Members() {
+		if m.Addresses.Peer == dead.Addresses.Peer && c.Node.Members.Live(m.ID) {
+			return m.ID, true
+		}
+	}
+	return heir, false
 }
 
 // RecoverAll is the advice if no tablet can be recovered by itself.
@@ -106,7 +145,7 @@ func (c *Advice) Absence() string {
 	if replaced && 2*len(away) < c.Node.Members.Registry().Settings().Replicas {
 		return ""
 	}
-	return fmt.Sprintf("tablets without a leader may need %s: start them again. If their disks are lost for good, `quord status` at the other nodes names the tablets and the way to recover them", c.List(away))
+	return fmt.Sprintf("tablets without a leader may need the nodes that are away: %s. If their disks are lost for good, `quord status` at the other nodes names the tablets and the way to recover them", c.start(away))
 }
 
 // FewCopies returns a warning if nodes have left or were removed, and the others are fewer than the wanted replicas. A cluster that
@@ -135,7 +174,11 @@ const maxNames = 5
 func (c *Advice) Describe(id ident.NodeID) string {
 	name := "node " + id.Short()
 	if m, ok := c.Node.Members.Registry().Member(id); ok {
-		name += " (" + m.Addresses.RESP + ")"
+		addr := m.Addresses.RESP
+		if heir, found := c.heir(id); found {
+			addr = "once at " + addr + ", where node " + heir.Short() + " runs now"
+		}
+		name += " (" + addr + ")"
 	}
 	return name
 }

@@ -65,19 +65,23 @@ func (c *Advice) reachesTablet(t uint32, placed *placement.Map) bool {
 	return live > len(targets)/2
 }
 
-// Leaderless returns the number of tablets without a leader. This node knows it for the tablets that it holds. For the
-// others it compares their number with the tablets that members report to lead.
+// Leaderless returns the number of tablets without a leader that answers. leads is the number of tablets that the members report to lead.
+// This node is sure of the tablets that it leads, or whose replica here knows no leader. It is in doubt of those that it does not hold,
+// or whose majority it does not reach: they count as far as the reports leave tablets over.
 func (c *Advice) Leaderless(leads int) int {
-	all, held, without := c.tablets(), 0, 0
+	all, without, inDoubt := c.tablets(), 0, 0
 	for _, t := range all {
 		g := c.Node.Replica(t)
 		if g == nil || !g.Initialized() {
+			inDoubt++
 			continue
 		}
-		held++
-		if _, ok := g.Leader(); !ok {
+		switch _, known := g.Leader(); {
+		case !known, g.Serving() && !c.Node.Answers(g):
 			without++
+		case !c.Node.HasMajority(g):
+			inDoubt++
 		}
 	}
-	return without + min(max(len(all)-leads-without, 0), len(all)-held)
+	return without + min(max(len(all)-leads-without, 0), inDoubt)
 }

@@ -147,7 +147,7 @@ func (c *Remedies) RemovalOf(prefix string, replace bool) (registry.Member, regi
 		return m, cmd, err
 	}
 	if !c.Node.Members.Live(m.ID) && len(c.MissingVoters(serving.System)) > 0 {
-		return m, cmd, fmt.Errorf("node %s cannot be removed: %s", m.ID.Short(), c.Majority())
+		return m, cmd, fmt.Errorf("node %s cannot be removed: %s", m.ID.Short(), c.Majority(0))
 	}
 	if m.ID == c.Node.Self || c.Node.Members.Live(m.ID) {
 		return m, cmd, fmt.Errorf("node %s answers: it is not dead; `quord leave --addr %s` lets it hand over its replicas and leave", m.ID, m.Addresses.RESP)

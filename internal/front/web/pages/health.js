@@ -8,12 +8,14 @@ import { state } from "./stream.js";
 /** @type {(done: number, total: number, text: string) => HTMLElement} */
 const progress = (done, total, text) => html("p", {}, html("label", {}, text, html("progress", { value: done, max: Math.max(total, 1) })));
 
-/** Returns what to do about each node that does not answer. */
+/** Returns what to do about each node that does not answer, unless the status has other advice: for a lost majority, or a taken address. */
 function advice() {
+  if (state.health?.status.tablets.unavailable) return [];
   const all = members();
+  const isTaken = (/** @type {string} */ addr) => all.some((m) => m.addr === addr && !isGone(m));
   const { replicas = 0, replace_after_ms: wait = 0 } = state.members ?? {};
   const hasSpare = all.filter((m) => !isGone(m)).length >= replicas;
-  return all.filter(isGone).slice(0, 5).map((m) => {
+  return all.filter((m) => isGone(m) && !isTaken(m.addr)).slice(0, 5).map((m) => {
     const left = m.since_ms + wait - state.beat;
     let otherwise = "";
     if (!hasSpare) otherwise = ", or add a node: too few are left for all replicas";
@@ -84,7 +86,7 @@ export function describeHealth() {
   const { status } = state.health;
   const [tone, title] = status.healthy ? ["good", "Healthy"] : status.tablets.unavailable ? ["bad", "Some keys are unavailable"] : ["warn", "Not healthy"];
   const waiting = (status.workers ?? []).filter((w) => w.state === "waiting").map((w) => `${w.name}: ${w.why}`);
-  const reasons = status.why.filter((text) => !text.includes("If it is gone for good")); // advice says the same, with the time left
+  const reasons = status.why.filter((text) => status.tablets.unavailable || !text.includes("If it is gone for good")); // advice says the same, with the time left
   const remarks = [...reasons, ...(status.warnings ?? []), ...waiting, status.empty_nodes?.why ?? "", status.upgrade.next_step].filter(Boolean);
   return [
     html("h1", { class: tone }, html("span", { class: "dot" }), title),

@@ -1,0 +1,49 @@
+package sim
+
+import (
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/slot"
+)
+
+// MisleadingStatus compares the status of each running node with what its clients get. It returns the first difference, or "". It takes
+// the statuses first, because a request wakes a quiescent tablet. Then it writes a key of each tablet through each node, so time passes.
+// It is valid while no fault begins or ends, and no node has only some of its links.
+func (w *World) MisleadingStatus() string {
+	nodes := w.Running()
+	statuses, calls := make([]admin.Status, len(nodes)), make([]map[int]*Call, len(nodes))
+	for i, m := range nodes {
+		statuses[i], calls[i] = m.Core().StatusInfo(), map[int]*Call{}
+	}
+	for i, m := range nodes {
+		slots := m.Core().Slots()
+		for n := 0; len(calls[i]) < slots.Len(); n++ {
+			key := "status:" + strconv.Itoa(n)
+			if t := int(slots.Tablet(slot.Of([]byte(key)))); calls[i][t] == nil {
+				calls[i][t] = m.Ask("SET", key, "v")
+			}
+		}
+	}
+	for i, m := range nodes {
+		refused := 0
+		for t := range m.Core().Slots().Tablets() {
+			call := calls[i][int(t)]
+			if !w.Until(time.Minute, call.Over) || !call.OK() {
+				refused++
+			}
+		}
+		s := &statuses[i]
+		if s.Tablets.Unavailable != refused || s.Healthy && refused > 0 {
+			return fmt.Sprintf("%d tablets refuse the writes of %s, and its status counts %d: %q", refused, m.Name(), s.Tablets.Unavailable, s.Why)
+		}
+		for _, t := range s.LargestTablets {
+			if call := calls[i][t.Tablet]; t.Leader != "" && !call.OK() {
+				return fmt.Sprintf("the status of %s names a leader of tablet %d, which answers %s", m.Name(), t.Tablet, call.Reply())
+			}
+		}
+	}
+	return ""
+}
