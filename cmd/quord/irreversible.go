@@ -31,6 +31,8 @@ var (
 	importStep  = newStep("import", "if the cluster has keys", "keys with the same names are overwritten, also those that programs have written since an earlier import")
 	restoreStep = newStep("restore", "`--replace`, if the cluster has keys", "keys with the same names are overwritten, also newer ones")
 	surplusStep = newStep("restore", "`--delete-surplus`, if the cluster has keys", "keys with the same names are overwritten, and those that the source lacks are deleted")
+	discardStep = newStep("standby follow", "`--discard-writes`, if the cluster has keys", "the cluster gets the keys of the source, and loses all writes that the source lacks")
+	promoteStep = newStep("standby promote", "always", "the cluster gets no further changes of its source, and can follow again only by losing its own writes")
 	pruneStep   = newStep("backup", "`--keep`, if the place has that many backups", "older backups of this cluster are deleted, and their moments can no longer be restored")
 	strayStep   = newStep("backup", "into a new directory whose name has no slash", "the backup is taken, and the status counts it as the latest one")
 	hintsStep   = newStep("hints drop", "if there are rejected hints", "these acknowledged writes are lost; `quord hints export` saves them")

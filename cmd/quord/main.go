@@ -154,7 +154,7 @@ func (a *app) root() *cobra.Command {
 	group("Read and write keys", a.get(), a.put(), a.del(), a.scan(), a.redisCLI())
 	group("Watch the cluster", a.status(), a.ring(), a.lookup(), a.probe(), a.slowlog(), a.clients(), a.usage(), a.bench())
 	group("Change members and settings", a.token(), a.leave(), a.remove(), a.replace(), a.split(), a.set(), a.keyspace())
-	group("Move, back up and restore data", a.importKeys(), a.export(), a.backup(), a.listBackups(), a.verifyBackup(), a.changes(), a.restore())
+	group("Move, back up and restore data", a.importKeys(), a.export(), a.backup(), a.listBackups(), a.verifyBackup(), a.changes(), a.restore(), a.standbyRole())
 	group("Repair", a.recover(), a.hints())
 	group("Control access", a.users(), a.ca(), a.verifyAudit())
 	group("Sign writes", a.ledger(), a.sign(), a.history(), a.receipt(), a.verify())

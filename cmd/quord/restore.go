@@ -88,13 +88,13 @@ func (a *app) restore() *cobra.Command {
 			"If a restore is interrupted, the same command continues it.\n\n" +
 			"--at and --follow need the changes that `quord backup --follow` writes.\n" + aboutTime + "\n\n" + aboutS3,
 		Example: "  quord restore /var/backups/quord\n  quord restore s3://backups/quord --identity key.txt --users --at latest\n" +
-			"  quord restore /var/backups/quord --at 14:02 --match user:7 --replace\n  quord restore s3://backups/quord --follow --users --keyspaces --addr standby:6379",
+			"  quord restore /var/backups/quord --at 14:02 --match user:7 --replace\n  quord restore s3://backups/quord --follow --addr redis:6379",
 		Args: args(cobra.MaximumNArgs(1)),
 	}
 	r.to = a.targetFlags(cmd)
 	open, selection := a.backupSource(cmd), selectionFlags(cmd)
 	cmd.Flags().StringVar(&at, "at", "", "restore this `TIME`, the moment before a position of \"quord changes\", or the latest one")
-	cmd.Flags().BoolVar(&follow, "follow", false, "keep a standby, Quord or Redis, at the latest moment until Ctrl-C or SIGTERM")
+	cmd.Flags().BoolVar(&follow, "follow", false, "keep a Redis, or some keys of a cluster, at the latest moment until Ctrl-C or SIGTERM. For a whole cluster, use \"quord standby follow\"")
 	cmd.Flags().BoolVar(&r.DryRun, "dry-run", false, "change nothing; only check the files and the cluster, and count the keys")
 	cmd.Flags().BoolVar(&r.Replace, "replace", false, "allow a cluster with keys: overwrite the keys and indexes that the backup has")
 	noIndexesFlag(cmd, &noIndexes)

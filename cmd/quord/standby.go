@@ -60,7 +60,12 @@ func standbyText(s *admin.Standby, lag time.Duration) string {
 	if s.Problem != "" {
 		text += "; " + printable(s.Problem)
 	}
+	if s.IsRole() {
+		text += "; read-only"
+	}
 	switch {
+	case s.Paused:
+		text += "; its follower is paused"
 	case s.Ended:
 		text += "; its command has failed"
 	case s.Keyspaces:

@@ -28,6 +28,7 @@ contents:
 - {src: deploy/package/quord.yaml, dst: /etc/quord/quord.yaml, type: config|noreplace, file_info: {mode: 0o640, group: quord}}
 - {src: deploy/package/env, dst: /etc/quord/env, type: config|noreplace, file_info: {mode: 0o600}}
 - {src: deploy/package/backup.env, dst: /etc/quord/backup.env, type: config|noreplace, file_info: {mode: 0o600}}
+- {src: deploy/package/standby.env, dst: /etc/quord/standby.env, type: config|noreplace, file_info: {mode: 0o600}}
 - {dst: /var/lib/quord, type: dir, file_info: {mode: 0o700, owner: quord, group: quord}}
 - {dst: /var/backups/quord, type: dir, file_info: {mode: 0o700, owner: quord, group: quord}}
 

@@ -5,7 +5,7 @@ set -e
 case "$1" in
 remove | 0)
 	if [ -d /run/systemd/system ]; then
-		systemctl disable --now quord-archive.service quord-backup.timer quord-backup.service quord.service
+		systemctl disable --now quord-standby.service quord-archive.service quord-backup.timer quord-backup.service quord.service
 	fi
 	;;
 esac

@@ -45,9 +45,10 @@ func (b *backend) SetParameters(ctx context.Context, values map[string]string) e
 // isProgress reports whether new parameters only tell how far a restore or a standby has come. They change no node's behaviour, so the
 // command need not wait until all nodes know them.
 func isProgress(old, values map[string]string) bool {
-	for _, name := range []string{admin.RestoreParameter, admin.StandbyParameter} {
+	for _, name := range []string{admin.RestoreParameter, admin.StandbyParameter, admin.PromotionParameter, admin.PromotingParameter} {
 		if len(values) == 1 && values[name] != "" && old[name] != "" {
-			return admin.BackupsOf(values).Leeway() == admin.BackupsOf(map[string]string{name: old[name]}).Leeway()
+			now, before := admin.BackupsOf(values), admin.BackupsOf(map[string]string{name: old[name]})
+			return now.Leeway() == before.Leeway() && now.Standby.IsRole() == before.Standby.IsRole()
 		}
 	}
 	return false

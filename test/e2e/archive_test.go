@@ -36,12 +36,18 @@ func startFollowing(ctx context.Context, t *testing.T, args ...string) *followin
 // startFollowingWith is like startFollowing with further environment variables.
 func startFollowingWith(ctx context.Context, t *testing.T, env []string, args ...string) *following {
 	t.Helper()
+	return startCommand(ctx, t, env, append(args, "--follow")...)
+}
+
+// startCommand starts a verb that runs until it gets a signal.
+func startCommand(ctx context.Context, t *testing.T, env []string, args ...string) *following {
+	t.Helper()
 	binary, err := cluster.Binary()
 	must(t, err)
 	log, err := os.CreateTemp(t.TempDir(), "output")
 	must(t, err)
 	defer log.Close()
-	f := &following{exec.CommandContext(ctx, binary, append(args, "--follow")...), t, log.Name()}
+	f := &following{exec.CommandContext(ctx, binary, args...), t, log.Name()}
 	f.Stdout, f.Stderr, f.Env = log, log, slices.Concat(os.Environ(), env, []string{"TMPDIR=" + t.TempDir()})
 	must(t, f.Start())
 	t.Cleanup(f.kill)

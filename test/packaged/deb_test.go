@@ -43,12 +43,12 @@ func TestDeb(t *testing.T) {
 }
 
 func testUnits(t *testing.T) {
-	for _, unit := range []string{"quord.service", "quord-backup.service", "quord-backup.timer", "quord-archive.service"} {
+	for _, unit := range []string{"quord.service", "quord-backup.service", "quord-backup.timer", "quord-archive.service", "quord-standby.service"} {
 		if said := run(t, "systemd-analyze", "verify", unitDir+unit); strings.Contains(said, "quord") {
 			t.Errorf("systemd-analyze warns: %s", said)
 		}
 	}
-	for _, unit := range []string{"quord.service", "quord-backup.service", "quord-archive.service"} {
+	for _, unit := range []string{"quord.service", "quord-backup.service", "quord-archive.service", "quord-standby.service"} {
 		run(t, "systemd-analyze", "security", "--offline=true", "--threshold=20", unitDir+unit) // an exposure of 2.0 of 10
 	}
 	for unit, target := range map[string]string{"quord.service": "multi-user", "quord-backup.timer": "timers", "quord-archive.service": "multi-user"} {

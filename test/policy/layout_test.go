@@ -42,6 +42,7 @@ var layout = map[string]struct {
 	may  string
 }{
 	"internal/base/codec":      {pure, ""},
+	"internal/base/role":       {pure, ""},
 	"internal/base/format":     {pure, ""},
 	"internal/base/duration":   {pure, ""},
 	"internal/base/ident":      {pure, ""},
@@ -110,7 +111,7 @@ var layout = map[string]struct {
 	"internal/redis/search/document":  {pure, "collection eval geo jsondoc jsonpath jsontext record search/schema search/shard"},
 	"internal/redis/search/ft":        {pure, "codec eval jsontext record resp search/aggregate search/catalog search/document search/query search/schema search/shard"},
 	"internal/redis/search/exchange":  {pure, "codec resp"},
-	"internal/redis/command":          {pure, "acl codec collection eval eviction format ledger longstring lua parts quota rdb record resp script search/catalog slot types/bf types/hash types/json types/list types/set types/str types/stream types/zset watch"},
+	"internal/redis/command":          {pure, "acl codec collection eval eviction format ledger longstring lua parts quota rdb record resp role script search/catalog slot types/bf types/hash types/json types/list types/set types/str types/stream types/zset watch"},
 	"internal/redis/command/memview":  {pure, "collection command eval format record script slot"},
 	"internal/redis/command/manual":   {pure, "command eval"},
 	"internal/redis/command/gen":      {pure, "hyperloglog rdb resp"},
@@ -135,8 +136,8 @@ var layout = map[string]struct {
 	"internal/replica/tabletime":    {pure, ""},
 	"internal/replica/deletions":    {pure, "codec kv"},
 	"internal/replica/txn":          {pure, "codec command eval format record request resp slot watch"},
-	"internal/replica/statemachine": {pure, "backlog codec collection command deletions eval eviction format growth hint history ident kv ledger longstring pages parts quota record recorder request resp script slot txn watch"},
-	"internal/replica/tablet":       {pure, "backlog codec eval eviction format hint ident kv links pages quota request slot slowmotion statemachine tabletime txn"},
+	"internal/replica/statemachine": {pure, "backlog codec collection command deletions eval eviction format growth hint history ident kv ledger longstring pages parts quota record recorder request resp role script slot txn watch"},
+	"internal/replica/tablet":       {pure, "backlog codec eval eviction format hint ident kv links pages quota request role slot slowmotion statemachine tabletime txn"},
 	"internal/replica/recovery":     {pure, "ident kv membership registry request slot statemachine tablet"},
 	"internal/replica/backlog":      {pure, "codec history kv request resp slot txn"},
 	"internal/replica/survey":       {pure, "codec ident slot tablet"},
@@ -155,7 +156,7 @@ var layout = map[string]struct {
 	"internal/serving/participant":  {pure, "format hint kv request serving statemachine tablet txn"},
 	"internal/serving/coordinator":  {pure, "acks backlog collection command eval format ident links notices participant record request resp script serving slot statemachine tablet txn watch"},
 	"internal/serving/witness":      {pure, "ident request resp serving wire"},
-	"internal/serving/hints":        {pure, "clocks codec eval eventlog format hint ident kv registry request resp serving slot statemachine tablet wire"},
+	"internal/serving/hints":        {pure, "admin clocks codec eval eventlog format hint ident kv registry request resp serving slot statemachine tablet wire"},
 	"internal/serving/waits":        {pure, "command eval ident request resp router serving statemachine tablet"},
 	"internal/serving/acks":         {pure, "command eval request resp serving tablet"},
 	"internal/serving/cut":          {pure, "admin codec history ident kv parts request resp serving slot tablet wire"},
@@ -201,7 +202,7 @@ var layout = map[string]struct {
 	"internal/front/usage":     {shell, "admin command eval fanout record request resp slot"},
 	"internal/front/process":   {shell, ""},
 	"internal/front/topology":  {pure, "resp slot"},
-	"internal/front/server":    {shell, "acl admin allkeys audit auth blocking budget command cursors definitions eval eviction family fanout format gather hot indexing input ledger loop operator pipeline policy process pubsub record report request resp script search/catalog search/ft search/schema secure slot slowmotion socket topology tuning usage users watching"},
+	"internal/front/server":    {shell, "acl admin allkeys audit auth blocking budget command cursors definitions eval eviction family fanout format gather hot indexing input ledger loop operator pipeline policy process pubsub record report request resp role script search/catalog search/ft search/schema secure slot slowmotion socket topology tuning usage users watching"},
 	"internal/front/sentinel":  {shell, "command eval failover ident resp secure"},
 	"internal/front/httpd":     {shell, "secure"},
 	"internal/front/web":       {shell, "admin httpd jsontext rdb report resp server slot usage"},
@@ -243,7 +244,7 @@ var layout = map[string]struct {
 	"internal/cli/migrate":    {shell, "client deployment keycopy pattern rdb record redisfile scratch search/catalog tempdir"},
 	"internal/cli/redisconf":  {shell, "acl auth command config eviction node resp server tuning"},
 	"internal/cli/standalone": {shell, "client deployment migrate node record redisconf redisfile tempdir"},
-	"internal/cli/standby":    {shell, "admin archive backup client deployment keycopy migrate moment record"},
+	"internal/cli/standby":    {shell, "admin archive backup client deployment keycopy migrate moment record role"},
 }
 
 // commands may import any package of the module except those for tests.

@@ -34,8 +34,12 @@ type Backups struct {
 	Restore *Restore `json:"restore"`
 	// Archive is nil unless changes have been written to an archive.
 	Archive *Archive `json:"archive,omitempty"`
-	// Standby is set from the start of `quord restore --follow` on this cluster until its success.
+	// Standby is set from the start of `quord restore --follow` on this cluster until its success, or from that of `quord standby follow`
+	// until the promotion.
 	Standby *Standby `json:"standby,omitempty"`
+	// Promotion is set while `quord standby promote` waits for the follower. Promoting is the follower's answer.
+	Promotion *Promotion `json:"promotion,omitempty"`
+	Promoting *Promotion `json:"promoting,omitempty"`
 }
 
 // Archive describes the archive of `quord backup --follow`.
@@ -82,6 +86,8 @@ const (
 	RestoreParameter      = "backup-restore"
 	ArchiveParameter      = "backup-archive"
 	StandbyParameter      = "backup-standby"
+	PromotionParameter    = "backup-promotion"
+	PromotingParameter    = "backup-promoting"
 )
 
 // BackupsOf returns the record in the parameters of the registry.
@@ -92,6 +98,9 @@ func BackupsOf(parameters map[string]string) Backups {
 		Restore: recorded[Restore](parameters[RestoreParameter]),
 		Archive: recorded[Archive](parameters[ArchiveParameter]),
 		Standby: recorded[Standby](parameters[StandbyParameter]),
+
+		Promotion: recorded[Promotion](parameters[PromotionParameter]),
+		Promoting: recorded[Promotion](parameters[PromotingParameter]),
 	}
 }
 

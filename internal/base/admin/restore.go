@@ -13,7 +13,7 @@ const SomeKeys = " (some keys, "
 // IsWhole reports whether there is a restore, and whether it has all keys of its backup.
 func (r *Restore) IsWhole() bool { return r != nil && !strings.Contains(r.Name, SomeKeys) }
 
-// Standby describes the work of `quord restore --follow` on this cluster.
+// Standby describes the work of `quord standby follow` or `quord restore --follow` on this cluster.
 type Standby struct {
 	// Source is the beginning of the id of the cluster that the archive comes from.
 	Source string `json:"source"`
@@ -25,6 +25,33 @@ type Standby struct {
 	Ended bool `json:"ended"`
 	// Keyspaces tells that the keyspaces are copied too.
 	Keyspaces bool `json:"keyspaces"`
+
+	// Period is that of the cluster's role as a standby. It is 0 for `quord restore --follow`, which sets none of the next fields.
+	Period int64 `json:"period,omitempty"`
+	// Users and NoIndexes are flags of the follower.
+	Users     bool `json:"users,omitempty"`
+	NoIndexes bool `json:"no_indexes,omitempty"`
+	// Paused tells that the follower has ended.
+	Paused bool `json:"paused,omitempty"`
+	// Attempt, if not 0, has left the cluster at exactly TimeMillis, with all keys. That holds until the attempt is superseded.
+	Attempt int64 `json:"attempt,omitempty"`
+}
+
+// IsRole reports whether there is a standby, and whether it refuses the writes of clients.
+func (s *Standby) IsRole() bool { return s != nil && s.Period > 0 }
+
+// Promotion is a message of `quord standby promote` to the follower, or the follower's answer. Each side repeats its message with a higher
+// Beat for as long as it lives, so a message that a crash has left has no effect.
+type Promotion struct {
+	// Request is a random number, which the answer repeats.
+	Request int64 `json:"request"`
+	Beat    int64 `json:"beat"`
+	// Force asks for a promotion even if the cluster is not one whole moment.
+	Force bool `json:"force,omitempty"`
+	// Ended marks the last answer. The cluster then has the moment TimeMillis, and Whole tells that it lacks nothing of that.
+	Ended      bool  `json:"ended,omitempty"`
+	TimeMillis int64 `json:"time_ms,omitempty"`
+	Whole      bool  `json:"whole,omitempty"`
 }
 
 // Leeway is the effect of a restore or a standby on maxmemory and on the limits of keyspaces. The zero value has none.
@@ -70,6 +97,8 @@ func (b Backups) Explain(out *Status, now int64) {
 	switch {
 	case s.Ended:
 		trouble = "has failed"
+	case s.Paused:
+		trouble = "is paused"
 	case s.TimeMillis == 0:
 		trouble = "has not finished its first copy"
 	case now-s.TimeMillis > maxStandbyLag.Milliseconds():
@@ -77,6 +106,10 @@ func (b Backups) Explain(out *Status, now int64) {
 	case s.Problem != "":
 		trouble = "is incomplete"
 	default:
+		return
+	}
+	if s.IsRole() {
+		out.Warnings = append(out.Warnings, fmt.Sprintf("this standby %s: read the output of `quord standby follow`, and start it again if it has ended", trouble))
 		return
 	}
 	out.Warnings = append(out.Warnings, fmt.Sprintf("this standby %s: read the output of `quord restore --follow`. "+

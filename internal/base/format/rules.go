@@ -9,6 +9,7 @@ var (
 	WholeNumbers    = define(five, "Scores, and the numbers that a script passes to commands, have the notation of Redis 8.8. Whole numbers up to 2⁶² have no exponent.")
 	ClusterClients  = define(five, "CLIENT LIST also shows the named clients of other nodes, and the id of a client is unique in the cluster.")
 	Payloads17      = define(five, "RESTORE takes the payloads of Redis 8.12 and Valkey 9.2, and the old types in those of later versions.")
+	StandbyRole     = define(five, "`quord standby follow` makes a cluster a standby, whose tablets answer READONLY until `quord standby promote`.")
 	TagValues       = define(five, "FT.TAGVALS works.")
 	SearchPages     = define(five, "A search with many rows on several tablets reads the content of the returned ones only.")
 	LeaderZones     = define(five, "`quord set leader-zones` keeps the leaders in some zones.")

@@ -159,7 +159,7 @@ func (s *standby) endWith(ctx context.Context, reason error) (time.Time, error) 
 }
 
 func notOneMoment(err error) error {
-	return fmt.Errorf("%w\nthe target is not one moment: unless programs use it already, repeat the command with --replace", err)
+	return fmt.Errorf("%w\nthe target is not one moment: unless programs use it already, repeat the command. `quord restore` needs --replace for that", err)
 }
 
 func (s *standby) close() error {

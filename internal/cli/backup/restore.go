@@ -104,7 +104,7 @@ func (b *Backup) Restore(ctx context.Context, node client.Login, o RestoreOption
 
 // finish follows the last key. After an error the restore stays unfinished, so that the same command tries the rest again.
 func (r *restoring) finish(ctx context.Context, restored *Restored) error {
-	keys, err := r.countKeys(ctx)
+	keys, err := r.cluster.countKeys(ctx)
 	if r.Only.All() {
 		restored.Others = max(keys-r.done.Stored, 0)
 	}
@@ -174,6 +174,8 @@ func Abandon(ctx context.Context, node client.Login, endCopy func(source string)
 	case b.Restore != nil:
 		c.begin("restore") // a stalled node must not end a later one
 		return b.Restore, nil, c.recordEnd(ctx, b.Restore)
+	case b.Standby.IsRole():
+		return nil, nil, errors.New("this standby refuses writes until `quord standby promote`")
 	case b.Standby != nil:
 		if err := endCopy(b.Standby.Source); err != nil {
 			return nil, nil, err
@@ -210,7 +212,7 @@ func (r *restoring) findStart(ctx context.Context) error {
 	if err := r.checkChoice(s.Backups.Restore); err != nil {
 		return err
 	}
-	keys, err := r.countKeys(ctx)
+	keys, err := r.cluster.countKeys(ctx)
 	if err != nil {
 		return err
 	}
@@ -244,12 +246,12 @@ func (r *restoring) findStart(ctx context.Context) error {
 	return nil
 }
 
-func (r *restoring) countKeys(ctx context.Context) (keys int64, err error) {
+func (c *cluster) countKeys(ctx context.Context) (keys int64, err error) {
 	var commands [][]any
 	for db := range record.Databases {
 		commands = append(commands, []any{"SELECT", db}, []any{"DBSIZE"})
 	}
-	replies, err := r.cluster.exchange(ctx, commands)
+	replies, err := c.exchange(ctx, commands)
 	for _, reply := range replies {
 		if refusal, refused := reply.(client.ReplyError); refused {
 			return 0, fmt.Errorf("count the keys of the cluster: %w", refusal)

@@ -59,6 +59,9 @@ func (c *Cluster) Ask(ctx context.Context, into any, command ...any) error {
 	return c.c.ask(ctx, into, command...)
 }
 
+// CountKeys returns the number of keys in all databases.
+func (c *Cluster) CountKeys(ctx context.Context) (int64, error) { return c.c.countKeys(ctx) }
+
 // Policies returns the keyspaces and the users as encoded items.
 func (c *Cluster) Policies(ctx context.Context) ([]byte, error) { return c.c.policies(ctx) }
 

@@ -52,7 +52,7 @@ func UnfinishedMoment(ctx context.Context, node client.Login, o RestoreOptions) 
 		return at, nil
 	}
 	if latest {
-		if keys, err := (&restoring{cluster: c}).countKeys(ctx); keys == 0 || err != nil {
+		if keys, err := c.countKeys(ctx); keys == 0 || err != nil {
 			return at, err
 		}
 	}

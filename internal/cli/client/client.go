@@ -133,6 +133,9 @@ func (c *Client) Ask(ctx context.Context, into any, command ...any) error {
 // Superseded is the Code of a write whose attempt is not the latest one.
 const Superseded = "SUPERSEDED"
 
+// ReadOnly is the Code of a write to a standby, and of an attempt that the role of a cluster forbids.
+const ReadOnly = "READONLY"
+
 // BeginAttempt makes the cluster refuse the writes of a job's earlier attempts, which a stalled node may still send, and sets Attempt.
 // That is 0 if the server has no attempts, or the user lacks the right.
 func (c *Client) BeginAttempt(ctx context.Context, job string) error {

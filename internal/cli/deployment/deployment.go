@@ -123,6 +123,9 @@ func (m *Master) isQuord(ctx context.Context) (bool, error) {
 	return client.Code(refusal) == "NOPERM" || strings.Contains(string(refusal), "wrong number of arguments"), nil
 }
 
+// Attempt returns the attempt of BeginAttempt, or 0.
+func (d *Deployment) Attempt() uint32 { return d.attempt }
+
 // Unfenced reports whether BeginAttempt has found Quord, and has got no attempt.
 func (d *Deployment) Unfenced() bool { return d.unfenced }
 

@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -20,6 +21,8 @@ type Target struct {
 	Database int
 	// DryRun drops all writes.
 	DryRun bool
+	// Job is the job of all attempts. By default it follows from the source.
+	Job string
 
 	lacking map[int]error               // by database of the target; nil if the database exists
 	sent    map[string]*catalog.Catalog // see changeIndexes
@@ -122,7 +125,7 @@ func (t *Target) begin(ctx context.Context, source string) error {
 	if source == "" {
 		return t.BeginAttempt(ctx, "")
 	}
-	return t.BeginAttempt(ctx, fmt.Sprintf("import %s into %d", source, t.Database))
+	return t.BeginAttempt(ctx, cmp.Or(t.Job, fmt.Sprintf("import %s into %d", source, t.Database)))
 }
 
 // writeError converts the error of a write, so that the import does not try again if a late write could undo that.

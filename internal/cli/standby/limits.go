@@ -29,10 +29,12 @@ func (p *policies) checkLimits(ctx context.Context, surplus bool) error {
 			remedy = "delete its surplus keys"
 		}
 		switch harmful := fit == backup.Crowded || fit == backup.TooSmall; {
+		case harmful && p.last && p.role != 0:
+			err = errors.Join(err, fmt.Errorf("%s, so it would evict copied keys: %s", over, remedy))
 		case harmful && p.last:
 			err = errors.Join(err, fmt.Errorf("%s, so it may evict copied keys now: %s, and repeat the command with --replace", over, remedy))
 		case harmful:
-			p.say(fmt.Sprintf("warning: %s, so it may evict copied keys after Ctrl-C: %s first", over, remedy))
+			p.say(fmt.Sprintf("warning: %s, so it may evict copied keys after %s: %s first", over, p.switchOver(), remedy))
 		case !p.last, fit == backup.Fits:
 		case fit == backup.Uncounted:
 			p.say(fmt.Sprintf("warning: the keys of the keyspace %s are not all counted yet, so it may exceed its limit", own.Name()))

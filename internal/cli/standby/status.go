@@ -37,7 +37,7 @@ func (s *status) update(ctx context.Context, at time.Time, problem string, due b
 	if s == nil {
 		return
 	}
-	s.present.TimeMillis, s.present.Problem = at.UnixMilli(), problem
+	s.present.TimeMillis, s.present.Problem, s.present.Attempt = at.UnixMilli(), problem, 0
 	if s.present == s.stored || !due && problem == s.stored.Problem || time.Since(s.failed) < recordTimeout {
 		return
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/role"
 	"github.com/quorddb/quord/internal/cli/archive"
 	"github.com/quorddb/quord/internal/cli/backup"
 	"github.com/quorddb/quord/internal/cli/client"
@@ -31,6 +32,18 @@ type Options struct {
 	// DryRun drops all writes.
 	DryRun bool
 	backup.Progress
+
+	// role is set by Follow and Promote. earlier is the record of the period's last follower, or nil.
+	role    role.Role
+	earlier *admin.Standby
+}
+
+// switchOver names the event at which programs begin to use the server.
+func (o *Options) switchOver() string {
+	if o.role != 0 {
+		return "the promotion"
+	}
+	return "Ctrl-C"
 }
 
 const (
@@ -79,6 +92,8 @@ func (t *Target) open(ctx context.Context, login client.Login) error {
 	var unrecorded error
 	t.cluster, unrecorded = backup.Connect(ctx, login) // a Redis refuses, and the next step reports other errors
 	switch {
+	case unrecorded != nil && t.o.role != 0:
+		return unrecorded
 	case unrecorded != nil && withPolicies:
 		return fmt.Errorf("--users and --keyspaces need a cluster of Quord: %w", unrecorded)
 	case unrecorded != nil && t.o.DeleteSurplus && mayBeQuord(unrecorded): // at the source, all of the latest keys would be surplus
@@ -92,9 +107,19 @@ func (t *Target) open(ctx context.Context, login client.Login) error {
 	if t.cluster == nil {
 		return nil
 	}
-	t.cluster.Begin("standby of " + source)
-	t.status, unrecorded = newStatus(ctx, t.cluster, admin.Standby{Source: source, Keyspaces: t.o.Keyspaces}, t.o.Log)
+	first, job := admin.Standby{Source: source, Keyspaces: t.o.Keyspaces}, "standby of "+source
+	if r := t.o.role; r != 0 {
+		first.Period, first.Users, first.NoIndexes = r.Period(), t.o.Users, t.o.Only.NoIndexes
+		job, t.server.Job = r.Job("policies"), r.Job(keysWork)
+	}
+	if e := t.o.earlier; e != nil {
+		first.TimeMillis, first.Problem, first.Attempt = e.TimeMillis, e.Problem, e.Attempt
+	}
+	t.cluster.Begin(job)
+	t.status, unrecorded = newStatus(ctx, t.cluster, first, t.o.Log)
 	switch {
+	case unrecorded != nil && t.o.role != 0, client.Code(unrecorded) == client.ReadOnly:
+		return unrecorded
 	case unrecorded != nil && t.o.Keyspaces: // their limits would hold twice
 		return fmt.Errorf("--keyspaces needs nodes of this version, and the right to QUORD.BACKUP: %w", unrecorded)
 	case unrecorded != nil:
@@ -149,7 +174,11 @@ func (t *Target) Copy(ctx context.Context, s *archive.State) error {
 		if problem != "" {
 			copied = fmt.Sprintf("the copy as of %s is incomplete: %s. The", moment.Format(s.Time), problem)
 		}
-		fmt.Fprintf(t.o.Log, "quord: %s changes are followed: press Ctrl-C before programs use the target\n", copied)
+		next := "press Ctrl-C before programs use the target"
+		if t.o.role != 0 {
+			next = "`quord standby promote` makes the cluster writable"
+		}
+		fmt.Fprintf(t.o.Log, "quord: %s changes are followed: %s\n", copied, next)
 	}
 	return nil
 }
@@ -210,9 +239,13 @@ func (t *Target) Close(ctx context.Context, failure error) error {
 	if refused := t.policies.storeOwnUser(ctx); refused != nil { // last, because this connection may lose its rights
 		err = errors.Join(refused, t.status.end(ctx, true))
 	}
+	return errors.Join(err, t.disconnect())
+}
+
+func (t *Target) disconnect() error {
 	if t.cluster != nil {
 		t.cluster.Close()
 	}
 	t.server.Close()
-	return errors.Join(err, t.keys.Close())
+	return t.keys.Close()
 }

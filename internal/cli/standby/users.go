@@ -57,7 +57,7 @@ func (p *policies) copyUsers(ctx context.Context, dump string) error {
 		case u == present[name]:
 		case u.name == own:
 			p.ownUser = u.line
-			p.say(fmt.Sprintf("this command runs as the user %s, which therefore gets the password and rights of the source only at Ctrl-C", name))
+			p.say(fmt.Sprintf("this command runs as the user %s, which therefore gets the password and rights of the source only at %s", name, p.switchOver()))
 		default:
 			changed.WriteString(u.line)
 		}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"math"
 	"math/rand/v2"
+	"strings"
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/front/operator"
@@ -24,7 +25,11 @@ func (c *session) quordAttempt(args [][]byte, out []byte) []byte {
 	switch {
 	case bytes.EqualFold(args[1], []byte("begin")):
 		attempt = 1 + rand.Uint32N(math.MaxUint32)
-		if err := c.beginAttempt(args[2], attempt); err != nil {
+		err := c.beginAttempt(args[2], attempt)
+		if err != nil && strings.HasPrefix(err.Error(), "READONLY") { // the role of the cluster forbids the job
+			return resp.AppendError(out, err.Error())
+		}
+		if err != nil {
 			return resp.AppendError(out, "TRYAGAIN the attempt has not begun: "+err.Error())
 		}
 	case !ok || !bytes.EqualFold(args[1], []byte("join")):
@@ -39,12 +44,20 @@ func (c *session) quordAttempt(args [][]byte, out []byte) []byte {
 func (c *session) beginAttempt(job []byte, attempt uint32) error {
 	client, begin := c.besideLoop(), request.NewCommand(command.BeginAttempt(bytes.Clone(job), attempt)...)
 	err := fanout.ChangeEach(client, fanout.Tablets(client.Slots()), begin, "told") // an error also of a tablet that has the old format
-	if err == nil && client.Rules().Coordinator {
-		// The coordinator may have evaluated a write of an earlier attempt. It ends that batch before it answers.
-		_, err = fanout.ChangeTogether(client, request.NewCommand(command.CheckAttempt()...))
-	}
 	if err != nil {
 		return err
+	}
+	return c.endSuperseded(client, attempt)
+}
+
+// endSuperseded follows a change in all tablets that refuses some writes. It ends those which the coordinator or the registry have let pass.
+// attempt is a new random number.
+func (c *session) endSuperseded(client *fanout.Client, attempt uint32) error {
+	if client.Rules().Coordinator {
+		// The coordinator may have evaluated such a write. It ends that batch before it answers.
+		if _, err := fanout.ChangeTogether(client, request.NewCommand(command.CheckAttempt()...)); err != nil {
+			return err
+		}
 	}
 	ctx, cancel := context.WithTimeout(c.srv.ctx, c.srv.cfg.AdminTimeout)
 	defer cancel()

@@ -31,7 +31,7 @@ var (
 		latency|histogram client|list client|no-evict acl|list acl|users acl|getuser acl|dryrun acl|save acl|load module|list
 		bgrewriteaof cluster|replicas cluster|slaves quord.token|list quord.keyspace|list quord.backup|read quord.backup|keep quord.backup|close
 		quord.backup|end quord.ledger|list quord.ledger|trust quord.hints|list quord.attempt quord.slowlog quord.clients
-		quord.backup|archived quord.backup|standby`)
+		quord.backup|archived quord.backup|standby quord.standby|ask quord.standby|answer`)
 	// withoutSecrets have only arguments that the log may show.
 	withoutSecrets = nameSet(`acl|deluser swapdb function|delete client|kill client|pause client|unblock quord.remove quord.replace
 		quord.split quord.recover quord.setting quord.keyspace quord.hints quord.ledger quord.writer quord.changes

@@ -68,8 +68,8 @@ func helloRole(c *session) string {
 	return "master"
 }
 
-// role implements ROLE.
-func role(c *session, _ [][]byte, out []byte) []byte {
+// replicationRole implements ROLE.
+func replicationRole(c *session, _ [][]byte, out []byte) []byte {
 	host, port := c.srv.masterFor(c)
 	if host == "" {
 		return append(out, "*3\r\n$6\r\nmaster\r\n:0\r\n*0\r\n"...)

@@ -79,10 +79,10 @@ var handlers = map[string]handler{
 	"cluster|replicas":  (*session).clusterReplicas, "cluster|slaves": (*session).clusterReplicas,
 	"readonly": (*session).readOnly, "readwrite": (*session).readWrite, "quord.level": (*session).quordLevel,
 	"quord.session": (*session).quordSession, "quord.attempt": (*session).quordAttempt, "quord.status": quordStatus,
-	"quord.slowlog": quordReport, "quord.clients": quordReport, "quord.usage": quordUsage,
+	"quord.standby": quordStandby, "quord.slowlog": quordReport, "quord.clients": quordReport, "quord.usage": quordUsage,
 	"asking": clusterOnly(acceptMode),
 
-	"role": role, "lastsave": (*session).lastSave, "save": save,
+	"role": replicationRole, "lastsave": (*session).lastSave, "save": save,
 	"bgsave": bgSave, "bgrewriteaof": reply([]byte("+Background append only file rewriting started\r\n")),
 	"lolwut": (*session).lolwut, "module|list": moduleList,
 	"acl|whoami": whoAmI, "acl|cat": (*session).aclCat, "acl|genpass": (*session).aclGenPass,

@@ -3,6 +3,7 @@ package command
 import (
 	"math"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -32,6 +33,11 @@ func evalAttempt(v eval.View, args [][]byte, out []byte) []byte {
 	attempt, ok := ParseAttempt(args[len(args)-1])
 	if !keeps || !ok || len(args) != 3 {
 		return resp.AppendError(out, eval.ErrSyntax)
+	}
+	if roles, knows := v.(RoleKeeper); knows && v.Format().Has(format.StandbyRole) {
+		if refusal := roles.Role().Refusal(string(args[1])); refusal != "" {
+			return resp.AppendError(out, refusal)
+		}
 	}
 	keeper.BeginAttempt(args[1], attempt)
 	return resp.AppendOK(out)

@@ -25,6 +25,14 @@ var backupCommands = []eval.Spec{
 		}}},
 	},
 	{
+		Name: "quord.standby", Summary: "Returns or raises the roles of the tablets, or passes on a message about a promotion, for `quord standby`.",
+		Since: "0.1.0", Complexity: "O(N) where N is the number of tablets.", Format: format.StandbyRole.Since,
+		Arity: -1, Flags: operator | eval.NoMulti, Where: eval.Cluster,
+		Arguments: []eval.Argument{{Name: "operation", Type: "oneof", Optional: true, Arguments: []eval.Argument{
+			{Name: "role", Type: "integer"}, {Name: "request", Type: "string", Token: "ASK"}, {Name: "answer", Type: "string", Token: "ANSWER"},
+		}}},
+	},
+	{
 		Name: "quord.store", Summary: "Stores a part of a key from a backup.",
 		Since: "0.1.0", Complexity: "O(N) where N is the size of the part.", Format: format.Backups.Since,
 		Arity: -4, Flags: eval.Write | eval.DenyOOM | eval.NoScript | eval.NoMulti | eval.StaysAtTablet, First: 1, Last: 1, Step: 1, KeyFlags: "OW update", Categories: eval.KeyspaceCategory | eval.DangerousCategory,
@@ -42,6 +50,10 @@ var internalBackupCommands = []eval.Spec{
 	{
 		Name: "_attempt", Summary: "Supersedes the earlier attempt of a job.", Since: "0.1.0", Complexity: eval.Constant, Format: format.Attempts.Since,
 		Arity: -1, Flags: eval.Write | eval.Internal, Scope: eval.SeveralRecords, Eval: evalAttempt,
+	},
+	{
+		Name: "_role", Summary: "Raises the role of the tablet, and returns it.", Since: "0.1.0", Complexity: eval.Constant, Format: format.StandbyRole.Since,
+		Arity: 2, Flags: eval.Write | eval.Internal, Scope: eval.OneRecord, Eval: evalRole,
 	},
 	{
 		Name: "_parts", Summary: "Returns a cursor and the next parts of the tablet's keys.", Since: "0.1.0", Format: format.Backups.Since,

@@ -73,7 +73,7 @@ var chosen = []struct {
 	{form{after: func(c *call) { c.lost = true }, withoutRecords: true}, `_setlibraries`},
 	{form{holdsOthers: true}, `_exec eval evalsha fcall`},
 	// These change no key for clients. The replica records the hints of _merge and the batch of _finish.
-	{form{}, `_move _loadscript _flushscripts _attempt _settime _split _merge _droprejected _prepare _commit _finish _repeat`},
+	{form{}, `_move _loadscript _flushscripts _attempt _role _settime _split _merge _droprejected _prepare _commit _finish _repeat`},
 }
 
 var forms = map[*eval.Spec]*form{}

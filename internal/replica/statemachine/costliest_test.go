@@ -24,7 +24,7 @@ import (
 
 // betweenNodes lists the internal commands whose arguments no client chooses. Their senders bound them. Package ft tests the memory of _search.
 var betweenNodes = strings.Fields(`_attempt _changes _commit _cut _decision _droprejected _fetch _finish _libraries _merge _misplaced _move _parts _prepare
-	_preview _random _rejected _repeat _rescue _setlibraries _settime _split _stored _unmoved _adoptindexes _holdmoves _search`)
+	_preview _random _rejected _repeat _rescue _role _setlibraries _settime _split _stored _unmoved _adoptindexes _holdmoves _search`)
 
 // A new command has to show what it takes at worst, or one call of it may kill all replicas, and again at each start.
 func TestEveryCommandHasACostlyInput(t *testing.T) {

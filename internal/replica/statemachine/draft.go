@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/base/role"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/command"
@@ -86,6 +87,8 @@ type DraftConfig struct {
 	Cached bool
 	// History is that of tablet 0. Unless it is 0, the commands are recorded.
 	History history.ID
+	// Role is that of tablet 0.
+	Role role.Role
 }
 
 const (
@@ -109,6 +112,7 @@ func NewDraft(cfg DraftConfig) *Draft {
 	d.context = ApplyContext{
 		Tx: &d.tx, Index: draftVersion, MaxValue: cfg.MaxValue, ScriptLimit: cfg.ScriptLimit, Format: cfg.Format, Memory: memory, Keyspaces: cfg.Keyspaces,
 		Notify: cfg.Notify &^ eval.ExpiredEvent, // only the tablet of a key knows
+		role:   cfg.Role,
 	}
 	if cfg.History != 0 {
 		d.context.history = recorder.New()
@@ -194,8 +198,8 @@ func (d *Draft) evaluate(c *request.Command) (reply []byte, complete bool) {
 		}
 		reply = resp.AppendError(nil, internalError(v.Format(), c.Args[0], cause))
 	}()
-	if c.Attempt != 0 && v.superseded(c.Attempt) {
-		return resp.AppendError(nil, command.ErrSuperseded), true
+	if problem := v.fenced(c); problem != "" {
+		return resp.AppendError(nil, problem), true
 	}
 	if refusal := v.noRoom(c); refusal != nil {
 		return refusal, true

@@ -2,6 +2,7 @@ package statemachine
 
 import (
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/base/role"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/eviction"
 	"github.com/quorddb/quord/internal/redis/pages"
@@ -61,6 +62,7 @@ type ApplyContext struct {
 	Databases DatabaseOrder
 	Sizes
 	upper       upperCount
+	role        role.Role    // that of State
 	kept        []KeptSlot   // that of State, changed in place
 	keptChanges []keptChange // of this entry
 	hints       *hintState   // that of State, changed in place; nil outside the log

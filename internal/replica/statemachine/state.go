@@ -5,6 +5,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/codec"
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/base/role"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/quota"
 	"github.com/quorddb/quord/internal/redis/record"
@@ -45,6 +46,8 @@ type State struct {
 	lacksFamilies bool `split:"copy"`
 	// raised is the format of the tablet, or 0 for format 1. A SetFormat changes it.
 	raised format.Number `split:"copy"`
+	// role is raised by the command _role.
+	role role.Role `split:"copy"`
 	// batch has no locks when the tablet is split.
 	batch batchState `split:"copy"`
 	// hints is zero unless the tablet has had an always-writable keyspace. See hintState.upperHalf for splits.
@@ -104,7 +107,7 @@ const withHistory = 1 << 31
 
 // AppendPartition appends the encoded partition: the first slot and the end of the slots; log index of the CountSplit,
 // first slot of the upper half, databases whose keys were all deleted since (a set as in Counts), changes of the
-// sizes, layout, slots in which keys are kept together, unless the format is 1: the format, the Swaps, the batchState,
+// sizes, layout, slots in which keys are kept together, unless the format is 1: the format, the role if it is not 0, the Swaps, the batchState,
 // the number of parked sessions and the hintState. Numbers are uvarint.
 func (s *State) AppendPartition(dst []byte) []byte {
 	u := &s.upper
@@ -120,7 +123,13 @@ func (s *State) AppendPartition(dst []byte) []byte {
 		if s.history != (backlog.State{}) {
 			flagged |= withHistory
 		}
+		if s.role != 0 {
+			flagged |= withRole
+		}
 		dst = binary.AppendUvarint(dst, uint64(flagged))
+		if flagged&withRole != 0 {
+			dst = binary.AppendUvarint(dst, uint64(s.role))
+		}
 		if flagged&withTally != 0 {
 			dst = s.tally.Append(dst)
 		}
@@ -147,6 +156,12 @@ func (s *State) DecodePartition(r *codec.Reader) {
 	s.kept = decodeKept(r)
 	if len(r.Rest()) > 0 {
 		s.raised = format.Number(r.Uvarint32())
+		if s.raised&withRole != 0 {
+			s.raised, s.role = s.raised&^withRole, role.Role(r.Uvarint())
+			if s.role < 1 || s.role > role.Max {
+				r.Fail()
+			}
+		}
 		if s.raised&withTally != 0 {
 			s.raised, s.tally = s.raised&^withTally, quota.DecodeTally(r)
 		}

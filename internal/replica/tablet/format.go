@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/base/role"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 )
@@ -47,3 +48,6 @@ func (g *Group) TakeFailure() error {
 	g.failure = nil
 	return err
 }
+
+// RoleOf returns the role of a tablet as of the last applied entry.
+func RoleOf(g *Group) role.Role { return g.head.state.Role() }

@@ -108,7 +108,7 @@ func (c *Coordinator) begin() {
 		b.format = max(b.format, statemachine.Needs(p.commands))
 	}
 	cfg.Format, b.data.sparing = b.format, b.format.Has(format.NeededValues)
-	cfg.History = tablet.HistoryOf(c.group).ID
+	cfg.History, cfg.Role = tablet.HistoryOf(c.group).ID, tablet.RoleOf(c.group)
 	b.draft = statemachine.NewDraft(cfg)
 	b.scriptLimit = cmp.Or(cfg.ScriptLimit, command.DefaultScriptTimeLimit)
 	if limit := b.draft.Memory().Limit; limit > 0 {

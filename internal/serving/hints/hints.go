@@ -98,8 +98,9 @@ type Hints struct {
 	disk     disk
 	oldest   atomic.Uint64 // position of the oldest hint of this node's clients, or 0
 
-	damage damage // gap.go
-	guess  guess  // guess.go
+	damage  damage // gap.go
+	guess   guess  // guess.go
+	standby standby
 
 	// The streams (stream.go).
 	stream   stream

@@ -1,0 +1,53 @@
+// Package role tells whether a tablet belongs to a standby.
+//
+// Each tablet records its Role in its own log, and splits and snapshots carry it. A role only rises, so a late command of a stalled node
+// cannot bring an earlier one back. Each time that a cluster is made a standby, a new period begins.
+//
+// A standby takes only writes that belong to an attempt (QUORD.ATTEMPT), and lets only the jobs of its follower begin attempts. Each
+// change of the role supersedes all attempts. So no follower can write after the promotion, or in a later period.
+//
+// The package is pure.
+package role
+
+import (
+	"strconv"
+	"strings"
+)
+
+// Role is 0 for a tablet that was never a standby. In period p it is 2p-1 for a standby, and 2p after the promotion.
+type Role int64
+
+// Max bounds a role.
+const Max Role = 1 << 40
+
+// Standby returns the role of a standby in a period, from 1 on.
+func Standby(period int64) Role { return Role(2*period - 1) }
+
+// Period returns the period of a role.
+func (r Role) Period() int64 { return int64(r+1) / 2 }
+
+// IsStandby reports whether the role refuses the writes of clients.
+func (r Role) IsStandby() bool { return r%2 == 1 }
+
+// Promoted returns the role after the promotion of the period.
+func (r Role) Promoted() Role { return Role(2 * r.Period()) }
+
+const followerJobs = "standby period "
+
+// Job returns the name of a job of the period's follower. The follower has one for each kind of its work.
+func (r Role) Job(work string) string {
+	return followerJobs + strconv.FormatInt(r.Period(), 10) + ": " + work
+}
+
+// Refusal returns the error reply if a job may not begin an attempt, or "".
+func (r Role) Refusal(job string) string {
+	ofRestore := strings.HasPrefix(job, "import archive:") || strings.HasPrefix(job, "standby of ") // the jobs of `quord restore --follow`
+	switch {
+	case r == 0 && !strings.HasPrefix(job, followerJobs):
+	case r.IsStandby() && !strings.HasPrefix(job, r.Job("")):
+		return "READONLY this cluster is a standby, and only its present `quord standby follow` writes to it"
+	case !r.IsStandby() && (ofRestore || strings.HasPrefix(job, followerJobs)):
+		return "READONLY this cluster is no longer a standby, and takes no follower: see `quord standby follow --discard-writes`"
+	}
+	return ""
+}

@@ -1,0 +1,132 @@
+package standby
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/cli/archive"
+	"github.com/quorddb/quord/internal/cli/backup"
+	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/cli/migrate"
+)
+
+// Result is the state in which Follow or Promote leave a cluster.
+type Result struct {
+	// At is the moment of the source that the cluster has; zero if that is unknown. Whole tells that it has exactly the keys of that moment.
+	At    time.Time
+	Whole bool
+	// Promoted tells that the cluster takes the writes of clients.
+	Promoted bool
+	// Counts are those of the latest comparison of all keys, or nil.
+	Counts *migrate.Progress
+}
+
+// Follow makes a cluster a standby, and keeps it at the end of an archive until ctx ends or Promote asks. o chooses no keys.
+func Follow(ctx context.Context, login client.Login, p *archive.Plan, o Options, d Discard) (Result, error) {
+	c, err := backup.Connect(ctx, login)
+	if err != nil {
+		return Result{}, fmt.Errorf("%w\nthe target must be a cluster of Quord: `quord restore --follow` writes to other servers", err)
+	}
+	defer c.Close()
+	o.Source = p.Backup().Cluster
+	if err := become(ctx, c, &o, d); err != nil {
+		return Result{}, err
+	}
+	return follow(ctx, c, login, p, o, nil)
+}
+
+// follower is the archive.Mirror of a cluster that has the role of a standby.
+type follower struct {
+	*Target
+	plain    *backup.Cluster // has no job, so it outlasts the role
+	listener *listener
+	begun    bool // it has an attempt for the keys
+	Result
+}
+
+// follow runs a follower. With a request, it promotes the cluster after its first copy.
+func follow(ctx context.Context, c *backup.Cluster, login client.Login, p *archive.Plan, o Options, request *admin.Promotion) (Result, error) {
+	o.Replace, o.DeleteSurplus = true, true
+	t, err := Open(ctx, login, o)
+	if err != nil {
+		return Result{}, err
+	}
+	following, end := context.WithCancel(ctx)
+	defer end()
+	f := &follower{Target: t, plain: c, listener: &listener{cluster: c.Another(), role: o.role, end: end, request: request}}
+	if !o.DryRun && request == nil {
+		f.listener.start(ctx)
+	}
+	at, err := p.Standby(following, f, o.DryRun, o.Progress)
+	f.At, f.Result.Counts = at, t.Counts
+	if f.Promoted && err != nil {
+		fmt.Fprintf(o.Log, "quord: warning: %v\n", err)
+		err = nil
+	}
+	return f.Result, errors.Join(err, f.close(context.WithoutCancel(ctx)))
+}
+
+// Copy implements archive.Mirror.
+func (f *follower) Copy(ctx context.Context, s *archive.State) error {
+	if !f.begun && !f.o.DryRun { // only now, because that ends the wholeness which an earlier follower has recorded
+		if err := f.server.BeginAttempt(ctx, f.server.Job); err != nil {
+			return err
+		}
+		if f.begun = f.server.Attempt() != 0; !f.begun {
+			return errors.New("the follower of a standby needs the right to QUORD.ATTEMPT")
+		}
+	}
+	if err := f.Target.Copy(ctx, s); err != nil {
+		return err
+	}
+	f.listener.noteReady()
+	return nil
+}
+
+// Finish implements archive.Mirror. It promotes the cluster if that was asked for.
+func (f *follower) Finish(ctx context.Context, s *archive.State) error {
+	err := f.keys.Finish(ctx, s.Keys)
+	f.Whole = err == nil && !s.Omitted
+	request := f.listener.accepted()
+	if request != nil && (f.Whole || request.Force) {
+		err = errors.Join(err, f.policies.finish(ctx))
+		err = errors.Join(err, f.policies.checkLimits(ctx, false))
+	}
+	f.status.update(ctx, s.Time, f.problem(s), false)
+	switch {
+	case request == nil:
+		return err
+	case !request.Force && (err != nil || !f.Whole):
+		return errors.Join(err, errors.New("the cluster is not promoted: want --force to accept that"))
+	}
+	failed := promoteTablets(ctx, f.plain, f.o.role, func(command ...any) (any, error) { return f.server.Do(ctx, 0, command...) })
+	f.Promoted = failed == nil
+	return errors.Join(err, failed)
+}
+
+// close records how the follower has ended, and disconnects.
+func (f *follower) close(ctx context.Context) (err error) {
+	replaced := f.listener.stop()
+	switch {
+	case f.o.DryRun:
+	case f.Promoted:
+		f.cluster.Begin("")
+		err = f.status.store(ctx, nil)
+	case replaced:
+		err = errors.New("another command has promoted the cluster, or has made it a standby anew")
+	default:
+		last := f.status.present
+		if last.Paused = true; f.Whole {
+			last.Attempt = int64(f.server.Attempt())
+		}
+		err = f.status.store(ctx, &last)
+	}
+	f.listener.answer(ctx, f.Result)
+	if f.Promoted {
+		err = errors.Join(err, f.policies.storeOwnUser(ctx)) // last, because the connections may lose their rights
+	}
+	return errors.Join(err, f.disconnect())
+}

@@ -1,0 +1,196 @@
+package standby
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/cli/archive"
+	"github.com/quorddb/quord/internal/cli/backup"
+	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/cli/moment"
+)
+
+// Promotion makes a standby writable.
+type Promotion struct {
+	Login client.Login
+	// Plan returns the plan for the end of the archive. It is nil if the user has named no source.
+	Plan func() (*archive.Plan, error)
+	// Force promotes a cluster that is not one whole moment. DryRun only returns the moment that the follower has recorded.
+	Force, DryRun bool
+	// Loaded is that of Options.
+	Loaded func(users string)
+	backup.Progress
+
+	cluster *backup.Cluster
+	standing
+}
+
+// Promote promotes the cluster. It can be repeated, also after a crash.
+func (p *Promotion) Promote(ctx context.Context) (r Result, err error) {
+	if p.cluster, err = backup.Connect(ctx, p.Login); err != nil {
+		return r, err
+	}
+	defer p.cluster.Close()
+	if p.standing, err = askStanding(ctx, p.cluster); err != nil {
+		return r, err
+	}
+	switch {
+	case p.role == 0:
+		return r, errors.New("the cluster is no standby of `quord standby follow`, and takes writes")
+	case p.DryRun:
+		r = p.recorded()
+		r.Promoted = !p.role.IsStandby()
+		return r, nil
+	case !p.role.IsStandby():
+		return p.complete(ctx, p.recorded())
+	}
+	if err := raise(ctx, p.cluster, p.role); err != nil { // its first follower may have died while it changed the role
+		return r, err
+	}
+	if p.record != nil && !p.record.Paused {
+		answer, err := p.askFollower(ctx)
+		if err == nil {
+			p.standing, err = askStanding(ctx, p.cluster)
+		}
+		switch {
+		case err != nil:
+			return r, fmt.Errorf("%w\nthe follower may still promote the cluster: repeat the command", err)
+		case !p.role.IsStandby():
+			return p.complete(ctx, Result{At: timeOf(answer.TimeMillis), Whole: answer.Whole})
+		case answer.Ended && !p.Force:
+			return r, errors.New("the follower has not promoted the cluster, and its output says why: want --force to take the keys as they are")
+		}
+		fmt.Fprintln(p.Log, "quord: the follower has ended, or does not answer")
+	}
+	if p.Plan != nil && p.record != nil {
+		return p.withArchive(ctx)
+	}
+	return p.asItIs(ctx)
+}
+
+func timeOf(millis int64) time.Time {
+	if millis == 0 {
+		return time.Time{}
+	}
+	return time.UnixMilli(millis)
+}
+
+// recorded returns the moment that the follower has recorded last.
+func (p *Promotion) recorded() Result {
+	if p.record == nil {
+		return Result{}
+	}
+	return Result{At: timeOf(p.record.TimeMillis)}
+}
+
+// askFollower asks the follower to promote the cluster, and returns its last answer when it has ended or is silent.
+func (p *Promotion) askFollower(ctx context.Context) (answer admin.Promotion, err error) {
+	defer func() { // a message that stays has no effect
+		briefly, cancel := context.WithTimeout(context.WithoutCancel(ctx), silence)
+		defer cancel()
+		_ = errors.Join(tell(briefly, p.cluster, asking, nil), tell(briefly, p.cluster, answering, nil))
+	}()
+	request := admin.Promotion{Request: 1 + rand.Int64N(1<<52), Force: p.Force}
+	p.Show("asking the follower")
+	for heard := time.Now(); !answer.Ended && time.Since(heard) < silence; request.Beat++ {
+		if err := tell(ctx, p.cluster, asking, &request); err != nil {
+			return answer, err
+		}
+		if !pause(ctx, beatEvery) {
+			return answer, errors.New("interrupted")
+		}
+		records, err := askRecords(ctx, p.cluster)
+		if err != nil {
+			return answer, err
+		}
+		if a := records.Promoting; a != nil && a.Request == request.Request && *a != answer {
+			answer, heard = *a, time.Now()
+			p.Show("the follower copies the rest")
+		}
+	}
+	return answer, nil
+}
+
+// withArchive takes the place of the follower.
+func (p *Promotion) withArchive(ctx context.Context) (Result, error) {
+	plan, err := p.Plan()
+	if err != nil {
+		return Result{}, fmt.Errorf("%w\nwithout SOURCE, the command takes the keys that the cluster has", err)
+	}
+	o := Options{
+		Source: plan.Backup().Cluster, Only: backup.Selection{NoIndexes: p.record.NoIndexes}, Users: p.record.Users, Keyspaces: p.record.Keyspaces,
+		Loaded: p.Loaded, Progress: p.Progress, role: p.role, earlier: p.record,
+	}
+	if source := fmt.Sprintf("%.8s", o.Source); source != p.record.Source {
+		return Result{}, fmt.Errorf("this standby follows the cluster %s, and the archive is of %s", p.record.Source, source)
+	}
+	return follow(ctx, p.cluster, p.Login, plan, o, &admin.Promotion{Force: p.Force})
+}
+
+// asItIs promotes the cluster with the keys that it has.
+func (p *Promotion) asItIs(ctx context.Context) (Result, error) {
+	r := p.recorded()
+	if p.record != nil && (p.record.Users || p.record.Keyspaces) {
+		const lacking = "only the archive has the W of the keyspaces, and the user of the follower"
+		if !p.Force {
+			return Result{}, errors.New(lacking + ": want SOURCE, or --force and set these yourself")
+		}
+		fmt.Fprintf(p.Log, "quord: warning: %s: set these yourself\n", lacking)
+	}
+	if p.record != nil && p.record.Attempt != 0 {
+		err := p.promoteWithin(ctx, uint32(p.record.Attempt))
+		if r.Whole = err == nil; r.Whole {
+			return p.complete(ctx, r)
+		}
+		if client.Code(err) != client.Superseded {
+			return Result{}, err
+		}
+	}
+	if !p.Force {
+		has := "its first copy is unfinished"
+		if !r.At.IsZero() {
+			has = "it may have parts of the changes after " + moment.Format(r.At)
+		}
+		return Result{}, fmt.Errorf("the cluster is not one whole moment, because %s: want SOURCE, or --force to take the keys as they are", has)
+	}
+	if err := p.promoteWithin(ctx, 0); err != nil {
+		return Result{}, err
+	}
+	return p.complete(ctx, r)
+}
+
+// promoteWithin promotes the tablets within an attempt. With 0 it begins one, so that no follower writes to any tablet afterwards.
+func (p *Promotion) promoteWithin(ctx context.Context, attempt uint32) error {
+	login := p.cluster.Login()
+	login.Attempt = attempt
+	c := client.New(login, time.Minute)
+	defer c.Close()
+	if attempt == 0 {
+		if err := c.BeginAttempt(ctx, p.role.Job(keysWork)); err != nil {
+			return err
+		}
+		if c.Attempt == 0 {
+			return errors.New("a promotion needs the right to QUORD.ATTEMPT")
+		}
+	}
+	return promoteTablets(ctx, p.cluster, p.role, func(command ...any) (any, error) { return c.Do(ctx, command...) })
+}
+
+// complete ends a promotion that has reached a tablet. The end of the record puts the limits of keyspaces in force.
+func (p *Promotion) complete(ctx context.Context, r Result) (Result, error) {
+	if err := raise(ctx, p.cluster, p.role.Promoted()); err != nil {
+		return Result{}, fmt.Errorf("%w\nsome tablets take writes already: repeat the command", err)
+	}
+	if r.Promoted = true; p.record == nil {
+		return r, nil
+	}
+	if p.record.Users && !p.role.IsStandby() {
+		fmt.Fprintln(p.Log, "quord: warning: the promotion was interrupted, so the user of the follower may lack the password and rights of the source")
+	}
+	_, err := p.cluster.Do(ctx, "QUORD.BACKUP", "STANDBY", "null")
+	return r, err
+}

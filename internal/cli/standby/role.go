@@ -1,0 +1,159 @@
+package standby
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/role"
+	"github.com/quorddb/quord/internal/cli/backup"
+)
+
+// keysWork names the job whose attempts write the keys.
+const keysWork = "keys"
+
+// standing is what a cluster says about its role.
+type standing struct {
+	// lowest and role are the lowest and the highest role of a tablet. They differ after a change that was interrupted.
+	lowest, role role.Role
+	// record is nil unless a follower of this period has stored one.
+	record *admin.Standby
+}
+
+func askStanding(ctx context.Context, c *backup.Cluster) (s standing, err error) {
+	if s.lowest, s.role, err = askRoles(ctx, c); err != nil {
+		return s, err
+	}
+	records, err := askRecords(ctx, c)
+	if r := records.Standby; r.IsRole() && r.Period == s.role.Period() {
+		s.record = r
+	}
+	return s, err
+}
+
+func askRecords(ctx context.Context, c *backup.Cluster) (admin.Backups, error) {
+	var status struct{ Backups admin.Backups }
+	err := c.Ask(ctx, &status, "QUORD.STATUS")
+	return status.Backups, err
+}
+
+// askRoles returns the lowest and the highest role of a tablet. If it is given a role, it first raises them to that.
+func askRoles(ctx context.Context, c *backup.Cluster, raised ...any) (lowest, highest role.Role, err error) {
+	reply, err := c.Do(ctx, append([]any{"QUORD.STANDBY"}, raised...)...)
+	if err != nil {
+		return 0, 0, err
+	}
+	if _, err := fmt.Sscanf(fmt.Sprint(reply), "[%d %d]", &lowest, &highest); err != nil {
+		return 0, 0, fmt.Errorf("QUORD.STANDBY has answered %.100v", reply)
+	}
+	return lowest, highest, nil
+}
+
+// raise gives all tablets a role.
+func raise(ctx context.Context, c *backup.Cluster, to role.Role) error {
+	_, highest, err := askRoles(ctx, c, int64(to))
+	if err == nil && highest != to {
+		return errors.New("another command has changed the role of the cluster meanwhile")
+	}
+	return err
+}
+
+// promoteTablets makes all tablets of a standby writable. fenced sends a command within the attempt that has written the keys, so no
+// tablet is promoted if another attempt has begun since. c has no job.
+func promoteTablets(ctx context.Context, c *backup.Cluster, r role.Role, fenced func(command ...any) (any, error)) error {
+	_, err := fenced("QUORD.STANDBY", int64(r.Promoted()))
+	if err == nil {
+		return nil
+	}
+	if _, highest, unknown := askRoles(ctx, c); unknown != nil || highest != r.Promoted() {
+		return errors.Join(err, unknown)
+	}
+	return raise(ctx, c, r.Promoted())
+}
+
+// The words of QUORD.STANDBY that set admin.Backups.Promotion and Promoting.
+const asking, answering = "ASK", "ANSWER"
+
+// tell stores a message about a promotion. nil removes it.
+func tell(ctx context.Context, c *backup.Cluster, word string, message *admin.Promotion) error {
+	b, err := json.Marshal(message)
+	if err == nil {
+		_, err = c.Do(ctx, "QUORD.STANDBY", word, b)
+	}
+	return err
+}
+
+// Discard is the value of --discard-writes: 0 without that flag, FirstDiscard without a number, and otherwise the period to end.
+//
+// A supervisor may start a command line with the flag again after the promotion. So each value counts only once in a cluster.
+type Discard int64
+
+// FirstDiscard counts in a cluster whose writes were never discarded. That ends the period 1, in which a standby began empty.
+const FirstDiscard Discard = -1
+
+// next returns the role with which the cluster follows a source, or why it must not.
+func (s standing) next(source string, d Discard) (r role.Role, mustBeEmpty bool, err error) {
+	period := s.role.Period()
+	flag := "--discard-writes"
+	if period > 1 {
+		flag += fmt.Sprint("=", period)
+	}
+	switch {
+	case d == FirstDiscard && period <= 1, d > 0 && int64(d) == period:
+		return role.Standby(max(period+1, 2)), false, nil
+	case d > 0 && int64(d) > period: // it would count after a later promotion
+		return 0, false, fmt.Errorf("--discard-writes=%d is not for this cluster: want %s", d, flag)
+	case s.role == 0:
+		return role.Standby(1), true, nil
+	case !s.role.IsStandby() && (s.lowest != s.role || s.record != nil):
+		return 0, false, errors.New("a promotion of this cluster is unfinished: repeat `quord standby promote`")
+	case !s.role.IsStandby():
+		return 0, false, fmt.Errorf("this cluster was promoted, and programs may have written to it since: want %s to lose these writes. "+
+			"With --dry-run, that names them", flag)
+	case s.record != nil && s.record.Source != source:
+		return 0, false, fmt.Errorf("this standby follows the cluster %s, and the archive is of %s: want %s to replace its keys", s.record.Source, source, flag)
+	}
+	return s.role, period == 1 && s.record == nil, nil
+}
+
+// become gives a cluster the role of a standby, and notes it in o.
+func become(ctx context.Context, c *backup.Cluster, o *Options, d Discard) error {
+	if c.ID() == o.Source {
+		return errors.New("the archive comes from this cluster: want --addr of the standby")
+	}
+	s, err := askStanding(ctx, c)
+	if err != nil {
+		return err
+	}
+	r, mustBeEmpty, err := s.next(fmt.Sprintf("%.8s", o.Source), d)
+	if err != nil {
+		return err
+	}
+	if o.role = r; r == s.role {
+		o.earlier = s.record
+	}
+	if mustBeEmpty {
+		err = requireEmpty(ctx, c, s.role)
+	}
+	if err != nil || o.DryRun {
+		return err
+	}
+	if err := raise(ctx, c, r); err != nil || !mustBeEmpty {
+		return err
+	}
+	return requireEmpty(ctx, c, r) // a client may have written just before
+}
+
+func requireEmpty(ctx context.Context, c *backup.Cluster, present role.Role) error {
+	keys, err := c.CountKeys(ctx)
+	if err != nil || keys == 0 {
+		return err
+	}
+	err = fmt.Errorf("the cluster is not empty (keys: %d): want --discard-writes to replace its keys. With --dry-run, that names those which would be lost", keys)
+	if present.IsStandby() {
+		return fmt.Errorf("%w\nit refuses writes until `quord standby promote --force`", err)
+	}
+	return err
+}

@@ -1,0 +1,72 @@
+package statemachine
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/base/role"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/request"
+)
+
+// A stray write at a standby would survive into production, and a follower's write after the promotion would undo those of programs.
+func TestARoleDecidesWhoWrites(t *testing.T) {
+	c := newCarts(t)
+	send := func(attempt uint32, cmd request.Command, want string) {
+		t.Helper()
+		cmd.Attempt = attempt
+		if got := string(c.submit(cmd).Replies[0]); !strings.HasPrefix(got, want) {
+			t.Fatalf("%q in attempt %d answers %q, want %s", cmd.Args, attempt, got, want)
+		}
+	}
+	const restore = "import archive:1 into -1"
+	first, second := role.Standby(1).Job("keys"), role.Standby(2).Job("keys")
+	send(0, words("_attempt", restore, "5"), "+OK")
+	send(0, words("_attempt", first, "6"), "-READONLY")
+	send(0, line("_role 1"), ":1")
+	send(5, line("set k late"), "-SUPERSEDED")
+	for _, job := range []string{restore, "restore", second} {
+		send(0, words("_attempt", job, "6"), "-READONLY")
+	}
+	send(0, words("_attempt", first, "7"), "+OK")
+	send(7, line("set k copied"), "+OK")
+	for _, text := range []string{
+		"set k stray", "expire k 1", "_clearall", "_swap 0 1", "_function flush", "_dropindexes", "eval return(redis.call('del','k')) 0",
+	} {
+		send(0, line(text), "-READONLY")
+	}
+	send(0, line("eval return(redis.call('get','k')) 0"), "$6\r\ncopied")
+
+	send(0, words("_attempt", first, "8"), "+OK")
+	send(7, line("_role 2"), "-SUPERSEDED") // the other attempt may be halfway through a change
+	send(8, line("_role 2"), ":2")
+	send(0, line("set k new"), "+OK")
+	send(8, line("del k"), "-SUPERSEDED")
+	send(0, line("_role 1"), ":2") // from a stalled node
+	for job, want := range map[string]string{first: "-READONLY", restore: "-READONLY", "standby of 1": "-READONLY", "restore": "+OK"} {
+		send(0, words("_attempt", job, "9"), want)
+	}
+
+	send(0, line("_role 3"), ":3")
+	send(0, words("_attempt", first, "10"), "-READONLY")
+	send(0, words("_attempt", second, "10"), "+OK")
+	var stored State
+	r := codec.NewReader(c.state.AppendPartition(nil))
+	if stored.DecodePartition(&r); stored.Role() != 3 || stored.Format() != format.Newest {
+		t.Errorf("the stored state has the role %d and the format %d", stored.Role(), stored.Format())
+	}
+}
+
+// Commands on several tablets do not pass the evaluation of a tablet.
+func TestTheCoordinatorOfAStandbyRefusesWrites(t *testing.T) {
+	c := newCarts(t)
+	d := NewDraft(DraftConfig{Source: allSource{}, Store: c.store, Slots: slot.All, Format: format.Newest, MaxValue: 1000, Role: role.Standby(1)})
+	for _, text := range []string{"mset a 1 b 2", "eval return(redis.call('mset','a',1,'b',2)) 0"} {
+		write := line(text)
+		if reply, _ := d.Evaluate(&write, Circumstances{}); !strings.HasPrefix(string(reply), "-READONLY") {
+			t.Errorf("%s answers %q", text, reply)
+		}
+	}
+}
