@@ -299,16 +299,17 @@ func TestOneDocumentInManyIndexesStaysNearTheMemory(t *testing.T) {
 	}
 }
 
-// slowBuild is the time of a round in the tests of long builds. A build of 1,200 keys in steps of 16 then takes 15 s.
+// slowBuild is the longest time of a round in the tests of long builds. A build of 1,200 keys in steps of 4 then takes about 7 s.
 const slowBuild = 200 * time.Millisecond
 
-// searchesPromptly searches through a node until a condition holds. No search may wait for a build.
+// searchesPromptly searches through a node until a condition holds, and once more. No search may wait for a build.
 func (w *searchWorld) searchesPromptly(n *sim.Machine, documents int, until func() bool) {
 	w.t.Helper()
-	for i := 0; !until(); i++ {
+	for i, last := 0, false; !last; i++ {
+		last = until()
 		w.storeHashes(n, []string{"k0"}, "n", fmt.Sprint(i+2))
 		s := n.Search("FT.SEARCH", "all", fmt.Sprintf("@n:[1 1]|@n:[%d %[1]d]", i+2), "LIMIT", "0", "0")
-		if w.want("a search", w.result(s), fmt.Sprintf("*1\r\n:%d\r\n", documents)); s.Took > 10*slowBuild || i > 500 {
+		if w.want("a search", w.result(s), fmt.Sprintf("*1\r\n:%d\r\n", documents)); s.Took > 5*slowBuild || i > 2000 {
 			w.t.Fatalf("search %d has taken %v", i, s.Took)
 		}
 	}
@@ -318,7 +319,7 @@ func isBuilding(n *sim.Machine) bool { return indexing.Sum(n.Core().Shards().Ind
 
 // newSlowlyIndexed returns a cluster with one tablet, whose replicas have built the index "all" on 1,200 keys.
 func newSlowlyIndexed(t *testing.T, seed uint64, nodes, replicas int) (w *searchWorld, documents int) {
-	w = newIndexed(t, sim.Config{Seed: seed, Tablets: 1, Replicas: replicas, PendingKeys: 16, Background: slowBuild}, nodes)
+	w = newIndexed(t, sim.Config{Seed: seed, Tablets: 1, Replicas: replicas, PendingKeys: 4, Background: slowBuild}, nodes)
 	w.storeHashes(w.nodes[0], numbered("k", 1200), "n", "1", "new", "x")
 	w.until(time.Minute, "the builds", func() bool { return !slices.ContainsFunc(w.nodes, isBuilding) })
 	return w, 1200
