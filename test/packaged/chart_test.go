@@ -316,3 +316,15 @@ func TestChartWithAnArchive(t *testing.T) {
 		t.Errorf("the pod lacks its own labels, or its secret:\n%s", text)
 	}
 }
+
+// The follower of a standby keeps all keys in files, although its root is read-only.
+func TestChartWithAStandby(t *testing.T) {
+	const values = "standby.source=s3://backups/main,standby.flags={--users}"
+	got := strings.Join(render(t, values)["Deployment quord-standby"].Spec.Template.Spec.Containers[0].Args, " ")
+	if want := "standby follow s3://backups/main --addr=quord.data.svc.cluster.local:6379 --users"; got != want {
+		t.Errorf("the pod runs %q, want %q", got, want)
+	}
+	if text, _ := helmTemplate(t, values); strings.Contains(text, "quord-archive") || !strings.Contains(text, `"mountPath":"/tmp"`) {
+		t.Errorf("there is an archive without a destination, or the follower has no room:\n%s", text)
+	}
+}

@@ -48,6 +48,18 @@ archive:
   resources:
     requests: {cpu: 100m, memory: 256Mi}
 
+# A pod with `quord standby follow`, which makes this cluster a standby. After the promotion it only fails: remove the source then.
+standby:
+  # s3://BUCKET/PREFIX with the archive of another cluster. Without it there is no such pod.
+  source: ""
+  # The name of a Secret, as for archive.
+  secret: ""
+  # Further flags, such as --users and --keyspaces.
+  flags: []
+  # The pod also needs ephemeral storage for all keys.
+  resources:
+    requests: {cpu: 100m, memory: 256Mi}
+
 clusterDomain: cluster.local
 nodeSelector: {}
 tolerations: []

@@ -1,13 +1,24 @@
+{{- /* The pods beside the nodes: one writes this cluster's archive, and one follows that of another cluster. */ -}}
+{{- range $name := list "archive" "standby" }}
 {{- /* `helm upgrade --reuse-values` brings no default for a value that the installed chart lacks. */ -}}
-{{- $archive := .Values.archive | default dict -}}
-{{- if $archive.destination -}}
+{{- $pod := index $.Values $name | default dict -}}
+{{- $follows := eq $name "standby" -}}
+{{- if or $pod.destination $pod.source -}}
 {{- /* Other labels than the nodes have, so that their services and their disruption budget do not count this pod. */ -}}
-{{- $labels := printf "{app.kubernetes.io/name: quord-archive, app.kubernetes.io/instance: %q}" .Release.Name -}}
+{{- $labels := printf "{app.kubernetes.io/name: quord-%s, app.kubernetes.io/instance: %q}" $name $.Release.Name -}}
+{{- $mounts := $.Values.extraVolumeMounts -}}
+{{- $volumes := $.Values.extraVolumes -}}
+{{- if $follows -}}
+{{- /* The follower keeps all keys in temporary files. */ -}}
+{{- $mounts = append $mounts (dict "name" "follower-files" "mountPath" "/tmp") -}}
+{{- $volumes = append $volumes (dict "name" "follower-files" "emptyDir" dict) -}}
+{{- end }}
+---
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  name: {{ include "quord.name" . }}-archive
-  namespace: {{ .Release.Namespace | quote }}
+  name: {{ include "quord.name" $ }}-{{ $name }}
+  namespace: {{ $.Release.Namespace | quote }}
   labels: {{ $labels }}
 spec:
   replicas: 1
@@ -26,26 +37,32 @@ spec:
         runAsGroup: 65532
         fsGroup: 65532
         seccompProfile: {type: RuntimeDefault}
-      nodeSelector: {{ toJson .Values.nodeSelector }}
-      tolerations: {{ toJson .Values.tolerations }}
-      priorityClassName: {{ .Values.priorityClassName | quote }}
-      imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
+      nodeSelector: {{ toJson $.Values.nodeSelector }}
+      tolerations: {{ toJson $.Values.tolerations }}
+      priorityClassName: {{ $.Values.priorityClassName | quote }}
+      imagePullSecrets: {{ toJson $.Values.imagePullSecrets }}
       containers:
-      - name: archive
-        image: {{ include "quord.image" . }}
-        imagePullPolicy: {{ .Values.image.pullPolicy }}
+      - name: {{ $name }}
+        image: {{ include "quord.image" $ }}
+        imagePullPolicy: {{ $.Values.image.pullPolicy }}
         args:
+        {{- if $follows }}
+        - standby
+        - follow
+        - {{ $pod.source | quote }}
+        {{- else }}
         - backup
-        - {{ $archive.destination | quote }}
+        - {{ $pod.destination | quote }}
         - --follow
-        - --keep={{ int (dig "keep" 7 $archive) }}
-        - --addr={{ include "quord.name" . }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}:6379
-        {{- range $archive.flags }}
+        - --keep={{ int (dig "keep" 7 $pod) }}
+        {{- end }}
+        - --addr={{ include "quord.name" $ }}.{{ $.Release.Namespace }}.svc.{{ $.Values.clusterDomain }}:6379
+        {{- range $pod.flags }}
         - {{ quote . }}
         {{- end }}
         env:
-        - {name: QUORD_PASSWORD, valueFrom: {secretKeyRef: {name: {{ include "quord.secret" . | quote }}, key: password}}}
-        {{- with $archive.secret }}
+        - {name: QUORD_PASSWORD, valueFrom: {secretKeyRef: {name: {{ include "quord.secret" $ | quote }}, key: password}}}
+        {{- with $pod.secret }}
         envFrom:
         - secretRef: {name: {{ quote . }}}
         {{- end }}
@@ -53,7 +70,8 @@ spec:
           allowPrivilegeEscalation: false
           readOnlyRootFilesystem: true
           capabilities: {drop: [ALL]}
-        resources: {{ toJson ($archive.resources | default dict) }}
-        volumeMounts: {{ toJson .Values.extraVolumeMounts }}
-      volumes: {{ toJson .Values.extraVolumes }}
+        resources: {{ toJson ($pod.resources | default dict) }}
+        volumeMounts: {{ toJson $mounts }}
+      volumes: {{ toJson $volumes }}
+{{- end }}
 {{- end }}
