@@ -40,6 +40,9 @@ func hasOtherDigits(ofRedis, ofQuord string) bool {
 // Programs compare the texts of numbers, and pass them to commands for integers.
 func TestNumbersArePrintedAsByRedis8(t *testing.T) {
 	w := twins{t, newTestRedis8(t), &memview.View{Max: maxValue}}
+	for _, number := range []string{"0.1", "12345678901234567890", "-0", "1/0", "-1/0"} { // Redis 7.0 passes the first three in other ways
+		w.same("eval redis.call('set','k',%s)return(redis.call('get','k')) 0", number)
+	}
 	r, others := rand.New(rand.NewPCG(*seed, 0)), 0
 	const doubles = 2000
 	for range doubles {

@@ -24,13 +24,7 @@ redis.call('set', KEYS[2], 10) return redis.call('incrby', KEYS[2], 5)
 ---
 redis.call('set', 'n', 3.0) return redis.call('get', 'n')
 ---
-redis.call('set', 'n', 0.1) return redis.call('get', 'n')
----
 redis.call('set', 'n', 1e20) return redis.call('get', 'n')
----
-redis.call('set', 'n', 12345678901234567890) return redis.call('get', 'n')
----
-redis.call('set', 'n', -0) return redis.call('get', 'n')
 ---
 return redis.call()
 ---
