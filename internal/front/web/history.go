@@ -49,7 +49,7 @@ const (
 var waiting = []string{
 	"blmove", "blmpop", "blpop", "brpop", "brpoplpush", "bzmpop", "bzpopmax", "bzpopmin", "wait", "waitaof", "xread", "xreadgroup", "save",
 	"quord.attempt", "quord.backup", "quord.changes", "quord.keyspace", "quord.leave", "quord.recover",
-	"quord.remove", "quord.replace", "quord.setting", "quord.split", "quord.standby", "quord.usage",
+	"quord.remove", "quord.replace", "quord.setting", "quord.split", "quord.usage",
 }
 
 func countsOf(m server.Metrics) (n counts) {

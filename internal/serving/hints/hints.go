@@ -49,6 +49,8 @@ type Host interface {
 	ClocksShow(now int64, n int) bool
 	// MedianClock returns the median of the members' wall clocks.
 	MedianClock() int64
+	// Parameters returns those of the registry.
+	Parameters() map[string]string
 	// KeepsGuesses reports whether the cluster has format.GuessedTimes.
 	KeepsGuesses() bool
 	// Replicas returns the other connected nodes that probably have a replica of a tablet.

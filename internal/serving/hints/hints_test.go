@@ -62,6 +62,7 @@ func (n *node) Holders() []ident.NodeID          { return slices.Clone(n.holders
 func (n *node) Members() []ident.NodeID          { return []ident.NodeID{self, other} }
 func (n *node) ClocksShow(int64, int) bool       { return true }
 func (n *node) MedianClock() int64               { return n.node.Clock.Wall }
+func (n *node) Parameters() map[string]string    { return nil }
 func (n *node) KeepsGuesses() bool               { return true }
 func (n *node) Refusal() string                  { return "" }
 func (n *node) Replicas(uint32) []ident.NodeID   { return nil }

@@ -134,3 +134,5 @@ func (h nodeHost) PreviewEmpty(t uint32, p *hint.Preview) []byte {
 	_, now := h.TabletTime(t)
 	return statemachine.PreviewEmpty(p, cmp.Or(now, h.node.Clock.Wall), h.maxValue)
 }
+
+func (h nodeHost) Parameters() map[string]string { return h.node.Members.Registry().Parameters() }

@@ -66,8 +66,8 @@ func (c *Advice) reachesTablet(t uint32, placed *placement.Map) bool {
 }
 
 // Leaderless returns the number of tablets without a leader that answers. leads is the number of tablets that the members report to lead.
-// This node is sure of the tablets that it leads, or whose replica here knows no leader. It is in doubt of those that it does not hold,
-// or whose majority it does not reach: they count as far as the reports leave tablets over.
+// A tablet surely counts if its replica here knows no leader, or leads without a majority. A tablet is in doubt if this node has no
+// replica of it, or reaches no majority. Those in doubt count as far as the members report too few leaders.
 func (c *Advice) Leaderless(leads int) int {
 	all, without, inDoubt := c.tablets(), 0, 0
 	for _, t := range all {
