@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
@@ -39,6 +40,9 @@ func (a *app) asks() bool { return a.atShell && !a.yes }
 
 var errDeclined = errors.New("nothing was changed")
 
+// answerWithin bounds the wait for an answer. A script whose command has a process group of its own looks like a person.
+const answerWithin = 2 * time.Minute
+
 // confirm returns nil if a step may go on. It calls preview only to ask the user. preview returns what the verb's dry run prints, or "" if
 // nothing would be lost.
 func (a *app) confirm(ctx context.Context, s *step, preview func() (string, error)) error {
@@ -61,6 +65,9 @@ func (a *app) confirm(ctx context.Context, s *step, preview func() (string, erro
 		if answer := strings.ToLower(strings.TrimSpace(line)); answer == "y" || answer == "yes" {
 			return nil
 		}
+	case <-time.After(answerWithin):
+		fmt.Fprintln(a.err)
+		return fmt.Errorf("%w, because nobody has answered: a script needs --yes", errDeclined)
 	case <-ctx.Done():
 		fmt.Fprintln(a.err)
 	}

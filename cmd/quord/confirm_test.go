@@ -66,6 +66,7 @@ func TestStepsThatCannotBeUndoneAsk(t *testing.T) {
 	for _, harmless := range []string{
 		"backup $DIR/b --keep 1", "set history off", "set history 1h", "del --match none*", "del absent", "hints drop",
 		"keyspace set book: --maxmemory 1GiB --maxmemory-policy allkeys-lru", "keyspace set other: --maxmemory 2", "keyspace delete book:",
+		"keyspace set cache: --maxmemory 1GiB --maxmemory-policy allkeys-lru", "keyspace set cache:lock: --maxmemory-policy noeviction",
 	} {
 		f.mustType(harmless, "")
 	}
@@ -78,6 +79,9 @@ func TestStepsThatCannotBeUndoneAsk(t *testing.T) {
 		{"leave", leaveStep, "would hand over its replicas of 1 tablet"},
 		{"split 0", splitStep, "1 key would be split"},
 		{"set history off", historyStep, "keep their changes for 1h"},
+		{"set history 1s", historyStep, "keep their changes for 1h"},
+		{"keyspace delete cache:lock:", exposeStep, "the limit of cache:* would cover these keys"},
+		{"keyspace set cache:lock: --maxmemory-policy default", evictStep, "the limit of cache:* would cover these keys"},
 		{"set time now", timeStep, "would set the time"},
 		{"keyspace set book: --maxmemory 2 --maxmemory-policy allkeys-lru", evictStep, "allkeys-lru would evict all above 2 B"},
 		{"ledger add s", ledgerStep, `begins with "s"`},

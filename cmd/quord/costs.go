@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/cli/backup"
@@ -20,11 +21,8 @@ import (
 
 // The functions in this file find the cost of a step for confirmFound. Each returns "" if nothing would be lost.
 
-// unknownCost returns the text for a question that has failed. The verb itself reports a node that cannot be reached.
+// unknownCost returns the text for a question that has failed. The step itself might succeed a moment later.
 func unknownCost(what string, err error) string {
-	if errors.Is(err, client.ErrUnreachable) {
-		return ""
-	}
 	return fmt.Sprintf("%s is unknown: %v", what, err)
 }
 
@@ -45,6 +43,7 @@ func presentKeys(ctx context.Context, t *target, database int) string {
 type limitChange struct {
 	maxMemory *int64
 	policy    *string
+	deletes   bool // the keyspace
 }
 
 // evictions names what a keyspace would lose by a change of its limit.
@@ -62,13 +61,17 @@ func (change limitChange) evictions(ctx context.Context, t *target, k keyspaceCh
 	if i := slices.IndexFunc(all.Keyspaces, func(o admin.Keyspace) bool { return o.Prefix == k.Prefix && o.DB == k.DB && o.Limit != nil }); i >= 0 {
 		limit = *all.Keyspaces[i].Limit
 	}
+	exempt := limit.Policy != ""
 	if change.maxMemory != nil {
 		limit.MaxMemory = *change.maxMemory
 	}
 	if change.policy != nil {
 		limit.Policy = *change.policy
 	}
-	if policy, _, _ := eviction.ParsePolicy(limit.Policy); limit.MaxMemory == 0 || policy == (eviction.Policy{}) {
+	if exempt && (change.deletes || limit.MaxMemory == 0 && limit.Policy == "default") {
+		return enclosingEviction(all.Keyspaces, k)
+	}
+	if change.deletes || !evictsKeys(&limit) {
 		return ""
 	}
 	name := keyspaceName(&admin.Keyspace{Prefix: k.Prefix, DB: k.DB})
@@ -91,6 +94,22 @@ func (change limitChange) evictions(ctx context.Context, t *target, k keyspaceCh
 		return ""
 	}
 	return fmt.Sprintf("%s has about %s with %s, and %s", name, plural(limit.Keys, "key"), bytesText(limit.Bytes), evicts)
+}
+
+func evictsKeys(limit *admin.Limit) bool {
+	policy, _, _ := eviction.ParsePolicy(limit.Policy)
+	return limit.MaxMemory > 0 && policy != (eviction.Policy{})
+}
+
+// enclosingEviction names a keyspace that may evict the keys of another one, once that has no limit of its own.
+func enclosingEviction(all []admin.Keyspace, k keyspaceChange) string {
+	for i := range all {
+		o := &all[i]
+		if k.Prefix != o.Prefix && strings.HasPrefix(k.Prefix, o.Prefix) && o.Limit != nil && evictsKeys(o.Limit) {
+			return fmt.Sprintf("the limit of %s would cover these keys, and %s evicts above %s", keyspaceName(o), o.Limit.Policy, bytesText(o.Limit.MaxMemory))
+		}
+	}
+	return ""
 }
 
 // measure returns the size of a keyspace, or an estimate from a sample.
@@ -121,13 +140,16 @@ func raisedFormat(ctx context.Context, c *client.Client, wanted int) string {
 	return fmt.Sprintf("the format would rise from %d to %d, with %s", r.Upgrade.Format, wanted, versions(r.Upgrade.Nodes))
 }
 
-// keptHistory names the changes that `set history off` would delete.
-func keptHistory(ctx context.Context, c *client.Client) string {
+// keptHistory names the changes that a shorter history would delete.
+func keptHistory(ctx context.Context, c *client.Client, wanted time.Duration) string {
 	var s admin.Status
 	switch err := c.Ask(ctx, &s, "QUORD.STATUS"); {
 	case err != nil:
 		return unknownCost("the size of the history", err)
-	case s.Settings == nil || s.Settings.History == "off":
+	case s.Settings == nil:
+		return ""
+	}
+	if kept, _ := time.ParseDuration(s.Settings.History); kept <= wanted { // off is 0
 		return ""
 	}
 	return fmt.Sprintf("the tablets keep their changes for %s, at present %s", s.Settings.History, bytesText(s.HistoryBytes))

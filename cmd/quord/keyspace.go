@@ -217,7 +217,7 @@ func (a *app) keyspaceDelete() *cobra.Command {
 			"slot move, as for `quord keyspace set`. This also releases a prefix that the cluster has learned to keep together.",
 		Example: "  quord keyspace delete sess:\n  quord keyspace delete --db 3 --dry-run",
 	}
-	a.changeKeyspace(cmd, "DELETE", &limitChange{}, func() ([]any, error) { return nil, nil })
+	a.changeKeyspace(cmd, "DELETE", &limitChange{deletes: true}, func() ([]any, error) { return nil, nil })
 	return cmd
 }
 
@@ -249,7 +249,11 @@ func (a *app) changeKeyspace(cmd *cobra.Command, verb string, limit *limitChange
 		if err != nil {
 			return err
 		}
-		if err := a.confirmFound(cmd.Context(), evictStep, *dryRun, func() string { return limit.evictions(cmd.Context(), t, result) }); err != nil {
+		cost := evictStep
+		if limit.deletes {
+			cost = exposeStep
+		}
+		if err := a.confirmFound(cmd.Context(), cost, *dryRun, func() string { return limit.evictions(cmd.Context(), t, result) }); err != nil {
 			return err
 		}
 		request = append(request, more...)

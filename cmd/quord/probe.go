@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/node/config"
 )
 
@@ -35,12 +36,20 @@ func (a *app) probe() *cobra.Command {
 		Short: "Ask a node for healthz, readyz, servingz or expendable; exit code 0 means yes",
 		Long: "Ask a node for one of its pages /healthz, /readyz, /servingz and /expendable, and print the answer. The exit code is\n" +
 			"0 for yes, and 1 for no. Health checks and hooks use this verb, because the image has neither a shell nor curl.\n\n" +
-			"With --addr or " + nodeVariable + ", it first asks that node for its HTTP address, which needs the password. --http-addr does not.",
-		Example:   "  quord probe expendable --wait 5m && systemctl restart quord",
+			"With --addr, it first asks that node for its HTTP address, which needs the password. --http-addr does not. " + nodeVariable + "\n" +
+			"counts like --addr only if it names this machine, because the yes of another node must not restart this one.",
+		Example:   "  quord probe expendable --http-addr 10.0.0.1:7379 --wait 5m && systemctl restart quord",
 		ValidArgs: checks,
 		Args:      args(cobra.ExactArgs(1)),
 	}
 	t := a.targetFlags(cmd)
+	prepare := cmd.PreRunE
+	cmd.PreRunE = func(cmd *cobra.Command, given []string) error {
+		if f := cmd.Flags(); !f.Changed("addr") && (f.Changed("http-addr") || !a.variableIsHere()) {
+			return nil // no connection for Redis clients is needed, so its variables do not matter
+		}
+		return prepare(cmd, given)
+	}
 	cmd.RunE = func(cmd *cobra.Command, given []string) error {
 		check, direct := strings.TrimPrefix(given[0], "/"), cmd.Flags().Changed("http-addr")
 		_, _, err := net.SplitHostPort(addr)
@@ -106,6 +115,21 @@ func (t *target) httpAddr(ctx context.Context) (string, error) {
 		return net.JoinHostPort(host, port), nil
 	}
 	return self.HTTPAddr, nil
+}
+
+// variableIsHere reports whether nodeVariable names a node on this machine. If it names another one, it says that this is ignored.
+func (a *app) variableIsHere() bool {
+	url, _, err := client.ParseAddress(a.variable(nodeVariable))
+	if a.variable(nodeVariable) == "" || err != nil {
+		return false
+	}
+	host, _, _ := net.SplitHostPort(url.Addr) // ParseAddress has added the port
+	own, _ := net.InterfaceAddrs()            // without them, only loopback is here
+	if isLoopback(url.Addr) || slices.ContainsFunc(own, func(o net.Addr) bool { return strings.HasPrefix(o.String(), host+"/") }) {
+		return true
+	}
+	fmt.Fprintf(a.err, "quord: asking the node on this machine; --addr asks the one that %s names\n", nodeVariable)
+	return false
 }
 
 func isLoopback(addr string) bool {

@@ -51,3 +51,14 @@ func TestProbe(t *testing.T) {
 		}
 	}
 }
+
+// The yes of a node on another machine must not restart this one, and a health check must not fail on a variable that it does not use.
+func TestProbeIgnoresOtherMachines(t *testing.T) {
+	for value, here := range map[string]bool{"": false, "127.0.0.1:6380": true, "localhost": true, "192.0.2.1": false, "redis://:[": false} {
+		var out bytes.Buffer
+		a := app{out: &out, err: &out, environ: []string{nodeVariable + "=" + value}}
+		if a.variableIsHere() != here {
+			t.Errorf("%q counts as a node on this machine: %v", value, !here)
+		}
+	}
+}

@@ -167,9 +167,8 @@ func (a *app) confirmSetting(ctx context.Context, c *client.Client, name, value 
 		wanted, _ := strconv.Atoi(value)
 		return a.confirmFound(ctx, formatStep, dryRun, func() string { return raisedFormat(ctx, c, wanted) })
 	case "history":
-		if kept, _ := operator.ParseHistory(value); kept == 0 {
-			return a.confirmFound(ctx, historyStep, dryRun, func() string { return keptHistory(ctx, c) })
-		}
+		wanted, _ := operator.ParseHistory(value)
+		return a.confirmFound(ctx, historyStep, dryRun, func() string { return keptHistory(ctx, c, wanted) })
 	case "time":
 		if dryRun {
 			a.nameCost(timeStep, "")

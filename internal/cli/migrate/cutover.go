@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/deployment"
 	"github.com/quorddb/quord/internal/cli/keycopy"
 )
@@ -124,6 +125,9 @@ func (f *follower) compareKnown(ctx context.Context) (keys int64, doubt string, 
 		return 0, fmt.Sprintf("%s has %s, and %d were copied", f.from.Name(), plural(after.all, "key"), copies), nil
 	}
 	present, err := f.to.count(ctx, after.databases)
+	if errors.As(err, new(client.ReplyError)) { // it may answer the next time
+		err = nil
+	}
 	if err == nil && present+f.p.Refused < after.lasting {
 		doubt = f.to.Name() + " has fewer keys than were copied"
 	}

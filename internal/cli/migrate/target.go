@@ -64,6 +64,7 @@ func (t *Target) count(ctx context.Context, databases map[int]int64) (keys int64
 		for i := 0; i < len(masters) && err == nil && t.lacks(ctx, database) == nil; i++ {
 			var replies []any
 			if replies, err = masters[i].In(t.place(database))(ctx, [][]any{{"DBSIZE"}}); err == nil {
+				err, _ = replies[0].(error)
 				n, _ := replies[0].(int64)
 				keys += n
 			}

@@ -9,6 +9,7 @@ package watching
 import (
 	"bytes"
 	"maps"
+	"unsafe"
 
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/command"
@@ -45,7 +46,9 @@ func (w *Keys) Add(c *fanout.Client, keys [][]byte, admit func(key []byte) error
 		if err := admit(key); err != nil {
 			return err
 		}
-		own, added[n] = append(own, bytes.Clone(key)), true
+		key = bytes.Clone(key)
+		n.key = unsafe.String(unsafe.SliceData(key), len(key)) // nobody changes the key, so one copy suffices
+		own, added[n] = append(own, key), true
 	}
 	list, err := appendStates(w.list, c, own)
 	if err != nil {
