@@ -2,12 +2,14 @@ package core_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/cluster/registry"
+	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/sim"
 )
 
@@ -64,6 +66,31 @@ func TestEventsOfLeaderAndCoordinatorKeepTheirOrder(t *testing.T) {
 	}
 	if w.run(time.Second); events.String() != strings.Repeat("set del ", rounds) {
 		t.Errorf("the events of a key overtake each other: %s", events.String())
+	}
+}
+
+// A node that stops hands its tablets over while its last messages are still on their way. Those of the next leader must come later, or
+// Centrifugo drops its subscribers at each step of an upgrade.
+func TestMessagesKeepTheirOrderInAHandover(t *testing.T) {
+	const writes = 40
+	for seed := range uint64(3) {
+		w := newRing(t, 970+seed, 3)
+		old := w.Leader(0)
+		via := w.nodes[(slices.Index(w.nodes, old)+1)%3]
+		var got, want []string
+		w.PublishLag, w.OnPublish = 100*time.Millisecond, func(m pubsub.Message) { got = append(got, string(m.Payload)) }
+		for i := range writes {
+			if i == 10 {
+				w.PublishLag = time.Millisecond // for the next leader; the messages of the old one wait already
+				old.Do(func(c *core.Core) { c.HandOver() })
+			}
+			via.Ask("EVAL", "redis.call('publish', 'numbers', redis.call('incr', KEYS[1]))", "1", key(0))
+			want = append(want, fmt.Sprint(i+1))
+			w.run(2 * time.Millisecond)
+		}
+		if w.run(time.Second); w.Leader(0) == old || !slices.Equal(got, want) {
+			t.Errorf("%s has handed over to %s, and the messages are %v", old.Name(), w.Leader(0).Name(), got)
+		}
 	}
 }
 

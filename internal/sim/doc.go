@@ -55,7 +55,7 @@
 //   - follower: a reader of the feed, whose replay (package mirror) must give the keys of the cluster
 //   - wanted_copies: writes that clients want on all replicas; popular: reads of hot keys, which copies answer
 //   - messages, audience: the publishing between nodes; clients that subscribe and publish, and check what they receive; announcers:
-//     those whose scripts and transactions publish
+//     clients that publish in scripts and transactions
 //   - plan and faults: which faults happen when, and their effects; membership: changes of members; zones:
 //     faults of whole zones; differ: a replica that evaluates a command differently
 //   - watch and settle: checks after every turn, and checks at the end
