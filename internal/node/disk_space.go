@@ -11,17 +11,10 @@ const (
 	// Intervals for measuring the free disk space. spaceEvery applies while there is much more than should stay free.
 	spaceEvery    = time.Second
 	lowSpaceEvery = 200 * time.Millisecond
-	// maxMinFree and minFreeShare determine how much of the disk should stay free: a share of its size, but no more
-	// than the store needs to finish its current work.
-	maxMinFree   = 1 << 30
-	minFreeShare = 16
 	// maxBallast and ballastShare determine the size of the ballast.
 	maxBallast   = 64 << 20
 	ballastShare = 256
 )
-
-// minFree returns the number of bytes that should stay free on a disk of this size.
-func minFree(total uint64) uint64 { return min(maxMinFree, total/minFreeShare) }
 
 // watchDiskSpace reports the free disk space to the core and creates the ballast while there is enough space. It also
 // checks that the data directory still exists. If not, the store fails, and the worker stops the node. Each round lets
@@ -53,15 +46,15 @@ func (n *Node) watchDiskSpace() {
 			failed = true
 		case total > 0:
 			failed = false
-			if free/4 > minFree(total) {
+			if free/4 > store.MinFree(total) {
 				timer.Reset(spaceEvery)
 			}
 			n.worker.do(n.ctx, func(c *core.Core) {
-				c.GrowDisk(total, minFree(total))
+				c.GrowDisk(total, store.MinFree(total))
 				c.SetDiskFree(free)
 			})
 			ballast := min(maxBallast, total/ballastShare)
-			if free > 2*minFree(total)+ballast {
+			if free > 2*store.MinFree(total)+ballast {
 				err := n.store.KeepBallast(int64(ballast))
 				if err != nil && kept && n.ctx.Err() == nil {
 					n.log.Info("no room can be set aside on this file system", "error", err)
@@ -80,8 +73,11 @@ func (n *Node) reclaimSpace() {
 		if m, err := n.store.Metrics(); err == nil { // otherwise the core keeps the earlier size
 			n.worker.do(n.ctx, func(c *core.Core) { c.SetStoredBytes(m.DiskBytes) })
 		}
+		reclaim := n.store.Reclaim
 		select {
 		case <-ticker.C:
+		case <-n.store.Checkpointed():
+			reclaim = n.store.Tidy
 		case <-n.ctx.Done():
 			return
 		}
@@ -89,7 +85,7 @@ func (n *Node) reclaimSpace() {
 		if !n.worker.do(n.ctx, func(c *core.Core) { data = c.ReplicaBytes() }) {
 			return
 		}
-		if err := n.store.Reclaim(n.ctx, data); err != nil && n.ctx.Err() == nil && n.store.Err() == nil {
+		if err := reclaim(n.ctx, data); err != nil && n.ctx.Err() == nil && n.store.Err() == nil {
 			n.log.Warn("the space of deleted data could not be freed", "error", err)
 		}
 	}

@@ -41,6 +41,12 @@ func sharesOf(memory config.Size) cacheShares {
 	return cacheShares{blocks: m/4 - m/32, strings: m / 32, memTable: maxMemTableBytes, values: m / 4, pages: m / 16, accesses: m / 32, journal: min(m/8, maxJournalBytes), changes: min(m/8, maxChangesBytes)}
 }
 
+// compactionsFor returns how many compactions may run at once: one for every second processor, as far as the memory allows, and at least two.
+func compactionsFor(processors int, memory config.Size) int {
+	const memoryForEach = 256 << 20 // its buffers take a small part of that
+	return max(min(processors/2, int(memory/memoryForEach)), 2)
+}
+
 // HeapLimit returns the limit for the memory of Go's runtime in a node with this --memory, whose indexes take searchBytes. The collector
 // exceeds it a little at times, and so does malloc with the block cache.
 func HeapLimit(memory config.Size, searchBytes int64) int64 {

@@ -57,3 +57,16 @@ func TestTheMachineLimitsAScript(t *testing.T) {
 		t.Errorf("the script ends with %.200q", got)
 	}
 }
+
+// Two compactions cannot keep up with the writes of a large machine, and many would exceed the memory of a small node.
+func TestCompactionsGrowWithTheMachine(t *testing.T) {
+	for _, c := range []struct {
+		processors int
+		memory     config.Size
+		want       int
+	}{{1, 16 << 30, 2}, {32, 16 << 30, 16}, {32, 1 << 30, 4}, {32, 64 << 20, 2}} {
+		if got := compactionsFor(c.processors, c.memory); got != c.want {
+			t.Errorf("%d processors and %d MiB: %d compactions, want %d", c.processors, c.memory>>20, got, c.want)
+		}
+	}
+}

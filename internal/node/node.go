@@ -258,7 +258,7 @@ func (n *Node) storeConfig() store.Config {
 	return store.Config{
 		Dir: filepath.Join(n.cfg.Dir, storeDir), OpenTables: tables,
 		CacheBytes: shares.blocks, MemTableBytes: shares.memTable, ValueCacheBytes: shares.values,
-		CheckpointBytes: shares.journal, ChangesBytes: shares.changes,
+		CheckpointBytes: shares.journal, ChangesBytes: shares.changes, Compactions: compactionsFor(runtime.GOMAXPROCS(0), n.cfg.Memory),
 		Vital:          firstVital,
 		LastVital:      lastVital,
 		Needless:       statemachine.ListedWithoutValue,
@@ -292,7 +292,7 @@ func (n *Node) coreConfig(pub ed25519.PublicKey, boot uint64) core.Config {
 	if _, total, err := n.store.DiskSpace(); err != nil {
 		n.log.Warn("the room on the disk cannot be measured", "error", err)
 	} else {
-		cfg.MinFree, cfg.DiskSize = minFree(total), total
+		cfg.MinFree, cfg.DiskSize = store.MinFree(total), total
 	}
 	if medium := store.InMemory(filepath.Join(n.cfg.Dir, storeDir)); medium != "" {
 		cfg.InMemory = true

@@ -27,7 +27,8 @@ type ballast struct {
 	removals atomic.Uint64
 }
 
-// DiskSpace returns the free and the total size of the store's file system in bytes. Both are 0 if they are unknown.
+// DiskSpace returns the free and the total size of the store's file system in bytes. Both are 0 if they are unknown. The store
+// plans its own work by the latest result, so the caller should ask at least every second.
 func (s *Store) DiskSpace() (free, total uint64, err error) {
 	if !s.reads.enter() {
 		return 0, 0, kv.ErrClosed
@@ -37,6 +38,7 @@ func (s *Store) DiskSpace() (free, total uint64, err error) {
 	if err != nil && !errors.Is(err, vfs.ErrUnsupported) {
 		return 0, 0, fmt.Errorf("store: measure the disk: %w", err)
 	}
+	s.space.room.set(usage.AvailBytes, usage.TotalBytes)
 	return usage.AvailBytes, usage.TotalBytes, nil
 }
 

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -15,76 +14,44 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable/colblk"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/quorddb/quord/internal/storage/kv"
-	"github.com/quorddb/quord/internal/storage/store/journal"
 )
 
 // Pebble 2.1 panics if a blob file is missing or has a damaged footer, also on its own goroutines. It reports a damaged block to no
-// listener, so the file would never be mended. So the store verifies each read of a blob file before Pebble sees it, and returns damage
-// as an error that Pebble only passes on.
+// listener. So the store returns the damage that it cannot mend (mend.go) as an error that Pebble only passes on.
 
 // These constants describe Pebble's blob files of version 1, which its pinned format implies.
 const (
-	blobFooterBytes      = 38
 	blobIndexHeaderBytes = 4
 	blobOffsetsColumn    = 1
 )
 
-var errBlobChecksum = errors.New("checksum mismatch")
-
 // blobFile is a blob file that is open for reading.
-type blobFile struct {
-	vfs.File
-	store *Store
-	path  string
-	size  int64
-}
+type blobFile struct{ *dataReader }
 
 // openBlob opens a blob file without Pebble's option that turns the system's readahead off. A scan reads up to maxBlobDepth files in turn,
 // each in its order. Pebble reads ahead in none of them, so each block would wait for the disk.
 func (s *Store) openBlob(path string) (vfs.File, error) {
-	f, err := s.bareFS.Open(path)
+	r, err := s.openData(path)
 	if err != nil {
 		return nil, s.blobError(path, err)
 	}
-	info, err := f.Stat()
-	if err == nil && info.Size() < blobFooterBytes {
-		err = io.EOF
+	if r.size < blobFooterBytes {
+		return nil, errors.Join(s.blobError(path, io.EOF), r.Close())
 	}
-	if err != nil {
-		return nil, errors.Join(s.blobError(path, err), f.Close())
-	}
-	return &blobFile{File: f, store: s, path: path, size: info.Size()}, nil
+	return blobFile{r}, nil
 }
 
-// ReadAt reads and verifies the footer, or one whole block with its trailer. Pebble reads nothing else.
-func (f *blobFile) ReadAt(p []byte, offset int64) (int, error) {
-	n, err := f.File.ReadAt(p, offset)
-	if err == nil && !blobPartIntact(p, offset == f.size-blobFooterBytes) {
-		err = errBlobChecksum
-	}
-	if err != nil {
+func (f blobFile) ReadAt(p []byte, offset int64) (int, error) {
+	if err := f.read(p, offset); err != nil {
 		return 0, f.store.blobError(f.path, fmt.Errorf("%d bytes at %d: %w", len(p), offset, err))
 	}
-	return n, nil
-}
-
-// blobPartIntact verifies the checksum with which a footer begins, and a block ends.
-func blobPartIntact(p []byte, footer bool) bool {
-	if len(p) < block.TrailerLen {
-		return false
-	}
-	body, sum := p[:len(p)-4], p[len(p)-4:]
-	if footer {
-		sum, body = p[:4], p[4:]
-	}
-	checksummer, last := block.Checksummer{Type: block.ChecksumTypeCRC32c}, len(body)-1
-	return checksummer.Checksum(body[:last], body[last]) == binary.LittleEndian.Uint32(sum)
+	return len(p), nil
 }
 
 // blobError returns err unless it means damage. Damage is recorded, and its error wraps only kv.ErrCorrupt: Pebble would recognise the
 // cause.
 func (s *Store) blobError(path string, err error) error {
-	if !errors.Is(err, errBlobChecksum) && !errors.Is(err, io.EOF) && !errors.Is(err, iofs.ErrNotExist) && !journal.Unreadable(err) {
+	if !isDamage(err) && !errors.Is(err, iofs.ErrNotExist) {
 		return err
 	}
 	s.damagedFile(path, err)

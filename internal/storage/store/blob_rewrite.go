@@ -22,6 +22,8 @@ const (
 	maxBlobGarbage = 0.25
 	// reclaimedBlobGarbage is that share after Reclaim has found much deleted data.
 	reclaimedBlobGarbage = 0.1
+	// leastBlobGarbage is that share on a low disk. Above the floor, garbage may take as much as is spare.
+	leastBlobGarbage = 0.02
 	// rewriteCategory is the category with which Pebble creates the output of a rewrite.
 	rewriteCategory vfs.DiskWriteCategory = "pebble-blob-file-rewrite"
 )
@@ -29,11 +31,16 @@ const (
 // errRewriteRefused is returned to Pebble for a rewrite whose input is damaged.
 var errRewriteRefused = errors.New("the blob file is damaged")
 
+// errRewritePostponed is returned to Pebble for a rewrite that might fill the disk.
+var errRewritePostponed = errors.New("the disk has no room for the rewrite")
+
 // blobRewrites is the state of the rewrites.
 type blobRewrites struct {
 	input      dataFile                // of the running rewrite; only its goroutine uses it
 	blockedBy  atomic.Pointer[blocker] // or nil
 	reclaiming atomic.Bool             // reclaimedBlobGarbage applies
+	size       atomic.Int64            // of all blob files at the last call of Reclaim
+	awaited    atomic.Int64            // the room that a postponed rewrite needs, or 0
 }
 
 // blocker is a damaged file that blocks the rewrites.
@@ -45,13 +52,32 @@ type blocker struct {
 
 // allowedGarbage returns the share of garbage above which Pebble rewrites blob files now. 1 means never.
 func (s *Store) allowedGarbage() float64 {
+	r, share := &s.separation.rewrites, maxBlobGarbage
 	switch {
-	case !s.separates() || s.Err() != nil:
+	case !s.separates() || s.Err() != nil || s.space.room.usable() < r.awaited.Load():
 		return 1
-	case s.separation.rewrites.reclaiming.Load():
-		return reclaimedBlobGarbage
+	case r.reclaiming.Load():
+		share = reclaimedBlobGarbage
 	}
-	return maxBlobGarbage
+	return min(share, max(float64(s.space.room.spare())/float64(r.size.Load()+1), leastBlobGarbage))
+}
+
+// resumeRewrites has Pebble look for work if a rewrite is due. By itself, Pebble does so only after a flush or a compaction.
+func (s *Store) resumeRewrites() error {
+	m := s.db.Metrics()
+	s.separation.rewrites.size.Store(int64(m.BlobFiles.LiveSize))
+	if m.Compact.NumInProgress > 0 || blobGarbage(m) <= s.allowedGarbage() {
+		return nil
+	}
+	s.checkpointer.running.Lock() // only a checkpoint may flush its own batch
+	defer s.checkpointer.running.Unlock()
+	if err := s.Err(); err != nil {
+		return err
+	}
+	if err := guard(s.flush); err != nil {
+		return s.fail("resume the rewrites of blob files", err)
+	}
+	return nil
 }
 
 // blobGarbage returns the share of garbage in all blob files.
@@ -64,14 +90,16 @@ func (s *Store) rewriteBegins(info pebble.BlobFileRewriteInfo) {
 	s.separation.rewrites.input = dataFile{path: s.blobPath(info.Input.DiskFileNum), size: int64(info.Input.Size)}
 }
 
-// admitRewrite returns nil if the input of the running rewrite is intact, or could be mended. No cache holds a damaged block of it.
+// admitRewrite returns nil if the input of the running rewrite is intact or could be mended, and the disk has room for a copy. No cache
+// holds a damaged block of it.
 func (s *Store) admitRewrite() error {
 	input := s.separation.rewrites.input
-	err := s.verifyBlob(input.path)
-	if errors.Is(err, kv.ErrCorrupt) {
-		s.mendAndReport(input)
-		err = s.verifyBlob(input.path)
+	if input.size > s.measure() {
+		s.separation.rewrites.awaited.Store(input.size)
+		return errRewritePostponed
 	}
+	s.separation.rewrites.awaited.Store(0)
+	err := s.verifyBlob(input.path)
 	if errors.Is(err, kv.ErrCorrupt) {
 		return errRewriteRefused
 	}
@@ -80,7 +108,7 @@ func (s *Store) admitRewrite() error {
 
 // rewriteEnded is called by Pebble, with its locks held. Pebble reports the error of a rewrite nowhere else.
 func (s *Store) rewriteEnded(info pebble.BlobFileRewriteInfo) {
-	if info.Err == nil || errors.Is(info.Err, pebble.ErrCancelledCompaction) || s.Err() != nil {
+	if info.Err == nil || errors.Is(info.Err, pebble.ErrCancelledCompaction) || errors.Is(info.Err, errRewritePostponed) || s.Err() != nil {
 		return
 	}
 	switch table := pebble.ExtractDataCorruptionInfo(info.Err); {

@@ -23,11 +23,13 @@ type Config struct {
 	ValueCacheBytes int64
 	// CheckpointBytes is the size of the journal that triggers a checkpoint (default 128 MiB). The latest version of
 	// each changed key stays in memory until then, and so do the log entries. If these take ChangesBytes, they trigger one too (default three times
-	// CheckpointBytes). Writes wait when there is three times as much of either.
+	// CheckpointBytes). Writes wait when there is three times as much of either. A disk of less than 16 GiB may lower both (room.go).
 	CheckpointBytes, ChangesBytes int64
 	// MemTableBytes is the size of Pebble's memtables (default 8 MiB). Up to four of them exist at a time, in addition
 	// to CacheBytes.
 	MemTableBytes int64
+	// Compactions is the number of compactions that run at once while they are far behind, and the disk has room (default 2).
+	Compactions int
 	// OpenTables is the number of tables and blob files that are kept open (default 1000). Files that are being written are not
 	// counted.
 	OpenTables int
@@ -52,6 +54,7 @@ const (
 	defaultValueCacheBytes = 64 << 20
 	defaultCheckpointBytes = 128 << 20
 	defaultMemTableBytes   = 8 << 20
+	defaultCompactions     = 2
 	minMemTableBytes       = 64 << 10
 	memTables              = 4
 	minCheckpointBytes     = 1 << 10
@@ -87,6 +90,8 @@ func (c *Config) Validate() error {
 			c.MemTableBytes, minMemTableBytes)
 	case c.LastVital != "" && (c.Vital == "" || c.LastVital < c.Vital):
 		return fmt.Errorf("store: LastVital is %q: it must be empty (default), or follow a Vital that is set", c.LastVital)
+	case c.Compactions < 0:
+		return fmt.Errorf("store: Compactions is %d: it must be 0 (default) or more", c.Compactions)
 	case c.OpenTables < 0:
 		return fmt.Errorf("store: OpenTables is %d: it must be 0 (default) or more", c.OpenTables)
 	}
@@ -112,6 +117,9 @@ func (c *Config) setDefaults() {
 	if c.ChangesBytes == 0 {
 		c.ChangesBytes = memoryFactor * c.CheckpointBytes
 	}
+	if c.Compactions == 0 {
+		c.Compactions = defaultCompactions
+	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
@@ -122,6 +130,7 @@ func (c *Config) pebbleOptions(s *Store) *pebble.Options {
 	o := &pebble.Options{
 		FS:                          s.timedFS,
 		DisableWAL:                  true,
+		DisableConsistencyCheck:     true, // see adoptDataFiles
 		Cache:                       s.blocks,
 		FormatMajorVersion:          pebble.FormatValueSeparation, // that of format 1; a newer one would end the way back
 		Logger:                      pebbleLogger{s},
@@ -132,12 +141,13 @@ func (c *Config) pebbleOptions(s *Store) *pebble.Options {
 		L0CompactionThreshold:       2 * checkpointsPerCompaction, // Pebble counts each sublevel twice
 		L0StopWritesThreshold:       1000,
 		LBaseMaxBytes:               max(minBaseLevelBytes, checkpointsPerBaseLevel*c.CheckpointBytes),
-		CompactionConcurrencyRange:  func() (int, int) { return 1, 2 },
+		CompactionConcurrencyRange:  func() (int, int) { return 1, s.space.room.compactions(c.Compactions) },
 	}
 	o.Experimental.ShortAttributeExtractor = c.attribute
 	s.compactions = newScheduler()
 	o.Experimental.CompactionScheduler = s.compactions
 	o.TargetFileSizes[0] = max(minTableBytes, c.CheckpointBytes/tablesPerCheckpoint) // it doubles with each level
+	s.space.room.fitLevels(o)
 	o.Experimental.ValueSeparationPolicy = s.separationPolicy
 	o.Experimental.SpanPolicyFunc = s.spanPolicy
 	o.Experimental.DisableIngestAsFlushable = func() bool { return true } // that would need the write-ahead log

@@ -19,8 +19,39 @@ const (
 // damage records the tables and blob files that were found damaged. They stay in place, and compactions skip them. The replicas of a
 // group rewrite the lost data.
 type damage struct {
+	// mending is held while a file is mended.
+	mending sync.Mutex
+
 	mu     sync.Mutex
-	tables map[string]struct{} // by path; guarded by mu
+	tables map[string]struct{}  // by path; guarded by mu
+	tried  map[string]time.Time // when the parity has last failed to mend a file, by path; guarded by mu
+}
+
+// pause notes that a file could not be mended.
+func (d *damage) pause(path string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.tried == nil {
+		d.tried = map[string]time.Time{}
+	}
+	d.tried[path] = time.Now()
+}
+
+func (d *damage) paused(path string) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	at, tried := d.tried[path]
+	return tried && time.Since(at) < mendPause
+}
+
+// forget forgets a file that is deleted, and reports whether it was damaged.
+func (d *damage) forget(path string) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	_, known := d.tables[path]
+	delete(d.tables, path)
+	delete(d.tried, path)
+	return known
 }
 
 // add records a damaged table. It returns false if the table is known already.

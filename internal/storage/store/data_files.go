@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
@@ -15,9 +16,10 @@ const tableSuffix, blobSuffix = ".sst", ".blob"
 
 // dataFile is a table or a blob file. Pebble numbers both kinds with one counter.
 type dataFile struct {
-	path  string
-	size  int64
-	vital bool // it may hold keys of vitalRanges
+	path   string
+	size   int64
+	vital  bool // it may hold keys of vitalRanges
+	marked bool // an earlier process has found it damaged, and has gone on
 }
 
 func isBlobFile(name string) bool { return strings.HasSuffix(name, blobSuffix) }
@@ -54,25 +56,55 @@ func (s *Store) listDataFiles() (files []dataFile, err error) {
 	if err = errors.Join(err, guard(s.db.Close)); err != nil {
 		return nil, fmt.Errorf("list the tables: %w", err)
 	}
+	names, err := s.bareFS.List(s.cfg.Dir)
+	if err != nil {
+		return nil, fmt.Errorf("list it: %w", err)
+	}
+	slices.Sort(names)
+	for i := range files {
+		_, files[i].marked = slices.BinarySearch(names, s.bareFS.PathBase(markName(files[i].path)))
+	}
 	return files, nil
 }
 
-// adoptBlobFiles returns an error if a blob file is missing or has the wrong size. Pebble checks that only for tables. If there are blob
-// files, it allows more: otherwise the first compactions would move their values back into tables.
-func (s *Store) adoptBlobFiles(files []dataFile) error {
+// adoptDataFiles returns an error if a file is missing or has the wrong size, because the directory may be an incomplete copy that the
+// operator can complete. It accepts a marked file, which counts as damaged. If there are blob files, it allows more: otherwise the first
+// compactions would move their values back into tables.
+func (s *Store) adoptDataFiles(files []dataFile) error {
 	for _, f := range files {
-		if !isBlobFile(f.path) {
-			continue
-		}
-		switch info, err := s.bareFS.Stat(f.path); {
-		case errors.Is(err, iofs.ErrNotExist):
-			return fmt.Errorf("%w: the blob file %s is missing", kv.ErrCorrupt, f.path)
-		case err != nil:
+		if err := s.adopt(f); err != nil {
 			return err
-		case info.Size() != f.size:
-			return fmt.Errorf("%w: the blob file %s has %d bytes instead of %d", kv.ErrCorrupt, f.path, info.Size(), f.size)
 		}
-		s.separation.allowed.Store(true)
+		if isBlobFile(f.path) {
+			s.separation.allowed.Store(true)
+		}
 	}
+	return nil
+}
+
+func (s *Store) adopt(f dataFile) error {
+	info, err := s.bareFS.Stat(f.path)
+	missing := errors.Is(err, iofs.ErrNotExist)
+	switch {
+	case missing && !f.marked:
+		return fmt.Errorf("%w: the file %s is missing", kv.ErrCorrupt, f.path)
+	case missing: // Pebble would panic at its first use
+		empty, err := s.bareFS.Create(f.path, vfs.WriteCategoryUnspecified)
+		if err != nil {
+			return err
+		}
+		if err := empty.Close(); err != nil {
+			return err
+		}
+	case err != nil:
+		return err
+	case info.Size() == f.size:
+		return nil
+	case info.Size() < f.size && s.mendAndReport(f):
+		return nil
+	case !f.marked:
+		return fmt.Errorf("%w: the file %s has %d bytes instead of %d", kv.ErrCorrupt, f.path, info.Size(), f.size)
+	}
+	s.damagedFile(f.path, fmt.Errorf("it no longer has its %d bytes", f.size))
 	return nil
 }

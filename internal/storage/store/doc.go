@@ -60,7 +60,7 @@
 //	            size of the table (8 bytes), the XOR of its even sectors of 4 KiB, that of its odd ones, CRC32C (4) of each
 //	            sector, CRC32C (4) of all before it
 //	N.blob-parity  the same for N.blob
-//	N.damaged   empty: a read has found N.sst or N.blob damaged, so the next Open mends it
+//	N.damaged   empty: a read has found N.sst or N.blob damaged beyond its parity, so Open accepts it in any size
 //	temporary.N.dbtmp  a table of a Bulk or a load, perhaps with a parity; Open removes both
 //	...         Pebble's files
 //

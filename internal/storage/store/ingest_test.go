@@ -279,6 +279,7 @@ func TestAnIngestionCoversADamagedTable(t *testing.T) {
 	for _, path := range s.files(tableSuffix) {
 		if info, err := s.fs.Stat(path); err == nil && info.Size() > 100_000 {
 			s.flip(path, pairs[10].Value[10:90])
+			s.must(s.fs.Remove(parityName(path))) // or the scan would mend it
 		}
 	}
 	found := 0

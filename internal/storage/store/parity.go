@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"math"
 	"slices"
 )
 
@@ -50,9 +51,15 @@ func (p *parity) encode() []byte {
 	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
 
+// anySize stands for the size that a parity names itself.
+const anySize = -1
+
 // decodeParity returns nil unless b is the intact parity of a file of this size.
 func decodeParity(b []byte, size int64) *parity {
 	end := len(b) - 4
+	if size == anySize && end >= 8+parityStripes*sectorBytes {
+		size = int64(binary.BigEndian.Uint64(b) & math.MaxInt64)
+	}
 	if int64(end) != 8+parityStripes*sectorBytes+4*((size+sectorBytes-1)/sectorBytes) || binary.BigEndian.Uint64(b) != uint64(size) ||
 		binary.BigEndian.Uint32(b[end:]) != crc32.Checksum(b[:end], castagnoli) {
 		return nil

@@ -2,6 +2,7 @@ package store
 
 import (
 	"bytes"
+	"math"
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -44,10 +45,20 @@ func (s *Store) separates() bool {
 	return s.separation.allowed.Load() && s.separation.rewrites.blockedBy.Load() == nil
 }
 
+// copiesValues reports whether a compaction may copy values out of blob files. That shortens scans, but takes as much room as the level
+// into which checkpoints are merged.
+func (s *Store) copiesValues() bool {
+	return !s.separates() || s.space.room.spare() >= (checkpointsPerBaseLevel+checkpointsPerCompaction)*s.cfg.CheckpointBytes
+}
+
 // separationPolicy is called by Pebble for each flush and compaction, with its locks held.
 func (s *Store) separationPolicy() pebble.ValueSeparationPolicy {
+	depth := maxBlobDepth
+	if !s.copiesValues() {
+		depth = math.MaxInt32
+	}
 	return pebble.ValueSeparationPolicy{
-		Enabled: s.separates(), MinimumSize: minSeparatedValue, MaxBlobReferenceDepth: maxBlobDepth, TargetGarbageRatio: s.allowedGarbage(),
+		Enabled: s.separates(), MinimumSize: minSeparatedValue, MaxBlobReferenceDepth: depth, TargetGarbageRatio: s.allowedGarbage(),
 	}
 }
 

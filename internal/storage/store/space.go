@@ -1,12 +1,8 @@
 package store
 
 import (
-	"bytes"
 	"context"
-	"fmt"
 	"time"
-
-	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/quorddb/quord/internal/storage/kv"
 )
@@ -31,12 +27,17 @@ const (
 	quietBytes = 64 << 10
 	// quietBacklog is the size of the journal for which a quiet store takes a checkpoint.
 	quietBacklog = 4 << 20
-	// sliceBytes is about the size of the tables that are compacted at a time. They need their space twice meanwhile.
-	sliceBytes = 128 << 20
+	// helpfulShare is the part of the floor that is worth a compaction on a low disk.
+	helpfulShare = 8
 )
 
 // space is what Reclaim remembers between its calls.
 type space struct {
+	room      room // for any goroutine
+	hidden    hiddenGarbage
+	data      int64  // the size of the data at the last call
+	awaited   int64  // the least room that a postponed step needs, or 0
+	journaled uint64 // written by the journal, at the last compaction
 	peak      int64  // the largest size of the data since the last compaction
 	compacted int64  // the size of the tables after it
 	written   uint64 // by the journal, at the last call
@@ -56,12 +57,16 @@ func (p *space) due(data, tables int64, quiet bool) bool {
 	return quiet || p.waited >= patience
 }
 
-// roomToCompact reports whether a disk has room for the output of one slice. A compaction that fills the disk would end the node.
-func roomToCompact(data int64, free uint64) bool { return free >= uint64(min(data, 2*sliceBytes)) }
+// postpone notes that a step waits until the disk has room for so many bytes.
+func (p *space) postpone(needs int64) {
+	if p.awaited == 0 || needs < p.awaited {
+		p.awaited = needs
+	}
+}
 
 // Reclaim frees the disk space of deleted data, and that of the journal if there are hardly any writes. It also renews the
 // filter of keys. data is about the size of the live keys and values in bytes. Reclaim may take as long as it takes to rewrite the
-// tables, unless ctx ends. Blob files shrink afterwards, in the background. Only one goroutine at a time may call it.
+// tables, unless ctx ends. Blob files shrink afterwards, in the background. Only one goroutine at a time may call it or Tidy.
 func (s *Store) Reclaim(ctx context.Context, data int64) error {
 	if !s.reads.enter() {
 		return kv.ErrClosed
@@ -73,17 +78,11 @@ func (s *Store) Reclaim(ctx context.Context, data int64) error {
 	p, written := &s.space, s.journal.Stats().Written
 	quiet := written-p.written <= quietBytes
 	p.written = written
-	free, _, unknown := s.DiskSpace()
 	if blobGarbage(s.db.Metrics()) <= reclaimedBlobGarbage {
 		s.separation.rewrites.reclaiming.Store(false)
 	}
-	if p.due(data, s.tableBytes(), quiet) && (unknown != nil || roomToCompact(data, free)) {
-		s.separation.rewrites.reclaiming.Store(true)
-		err := s.compactSpan(ctx, []byte{0}, []byte{0xff})
-		p.peak, p.compacted, p.waited = data, s.tableBytes(), 0 // also after an error: a damaged table would stop the next one too
-		if err != nil {
-			return err
-		}
+	if err := s.freeGarbage(ctx, data, quiet, p.due(data, s.tableBytes(), quiet)); err != nil {
+		return err
 	}
 	if err := s.compactWasted(ctx); err != nil {
 		return err
@@ -91,15 +90,72 @@ func (s *Store) Reclaim(ctx context.Context, data int64) error {
 	if err := s.evacuate(ctx); err != nil {
 		return err
 	}
+	if err := s.resumeRewrites(); err != nil {
+		return err
+	}
 	s.renewFilter(ctx)
 	if !quiet {
 		return nil
 	}
 	if s.backlog.Load() >= quietBacklog || s.memtables.Load().bytes() >= memoryFactor*quietBacklog {
-		if err := s.checkpointAside(); err != nil {
+		if _, err := s.checkpointIfRoom(); err != nil {
 			return err
 		}
 	}
+	return s.trimJournal()
+}
+
+// Checkpointed returns a channel that has a value after writes have caused a checkpoint. The caller should then call Tidy.
+func (s *Store) Checkpointed() <-chan struct{} { return s.checkpointer.taken }
+
+// Tidy is the part of Reclaim that cannot wait for its next call, because heavy writes leave hundreds of megabytes in that time.
+func (s *Store) Tidy(ctx context.Context, data int64) error {
+	if !s.reads.enter() {
+		return kv.ErrClosed
+	}
+	defer s.reads.leave()
+	if err := s.Err(); err != nil {
+		return err
+	}
+	return s.freeGarbage(ctx, data, false, false)
+}
+
+// freeGarbage compacts all tables if that is due, if the disk needs it, or if a postponed step has room now.
+func (s *Store) freeGarbage(ctx context.Context, data int64, quiet, due bool) error {
+	p := &s.space
+	p.data, p.peak = data, max(p.peak, data)
+	usable := s.measure()
+	low := p.room.spare() == 0
+	if low {
+		if err := s.trimJournal(); err != nil {
+			return err
+		}
+	}
+	if !due && (p.awaited == 0 || usable < p.awaited) && (!low || !s.mayHaveGarbage()) {
+		return s.uncover(ctx, quiet)
+	}
+	s.separation.rewrites.reclaiming.Store(true)
+	s.separation.rewrites.awaited.Store(0) // Pebble may choose a smaller file next
+	p.awaited, p.journaled = 0, s.journal.Stats().Written
+	err := s.compactSpan(ctx, []byte{0}, []byte{0xff})
+	p.peak, p.compacted, p.waited = data, s.tableBytes(), 0 // also after an error: a damaged table would stop the next one too
+	if err != nil || !low {
+		return err
+	}
+	return s.trimJournal()
+}
+
+// mayHaveGarbage reports whether a compaction may free enough to help a low disk.
+func (s *Store) mayHaveGarbage() bool {
+	p := &s.space
+	if p.compacted == 0 { // nothing is known of the time before Open
+		return true
+	}
+	_, truncated := s.logBytes()
+	return int64(s.journal.Stats().Written-p.journaled)+p.peak-p.data+truncated >= p.room.floor.Load()/helpfulShare
+}
+
+func (s *Store) trimJournal() error {
 	if err := s.journal.Trim(); err != nil {
 		return s.fail("journal", err)
 	}
@@ -116,59 +172,4 @@ func (s *Store) checkpointAside() error {
 func (s *Store) tableBytes() int64 {
 	m := s.db.Metrics()
 	return m.Total().TablesSize + int64(float64(m.BlobFiles.LiveSize)*(1-blobGarbage(m)))
-}
-
-// sizeWithValues returns about the size of a table and of its values in blob files, which a compaction may copy too.
-func (s *Store) sizeWithValues(t *pebble.SSTableInfo) uint64 {
-	size, err := s.db.EstimateDiskUsage(t.Smallest.UserKey, t.Largest.UserKey)
-	if err != nil { // the compaction reports the damage
-		return t.Size
-	}
-	return size
-}
-
-// compact takes a checkpoint, and removes deleted and overwritten values of the state in [lower, upper) from the tables. An empty upper
-// means no bound. The caller must have entered s.reads.
-func (s *Store) compact(ctx context.Context, lower, upper []byte) error {
-	if len(upper) == 0 {
-		return s.compactSpan(ctx, stateKey(lower), []byte{stateEnd})
-	}
-	return s.compactSpan(ctx, stateKey(lower), stateKey(upper))
-}
-
-// compactSpan is like compact for a range of Pebble's keys.
-func (s *Store) compactSpan(ctx context.Context, lower, upper []byte) error {
-	if err := s.checkpointAside(); err != nil {
-		return err
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	go func() { // Pebble would retry for ever on a disk that has failed
-		select {
-		case <-s.failed:
-			cancel()
-		case <-ctx.Done():
-		}
-	}()
-	levels, err := s.db.SSTables(pebble.WithKeyRangeFilter(lower, upper))
-	if err != nil {
-		return readError("list the tables", err)
-	}
-	var ends [][]byte
-	size := uint64(0)
-	for _, t := range levels[len(levels)-1] {
-		if size += s.sizeWithValues(&t); size >= sliceBytes {
-			ends, size = append(ends, t.Largest.UserKey), 0
-		}
-	}
-	for _, end := range append(ends, upper) {
-		if bytes.Compare(lower, end) >= 0 || bytes.Compare(end, upper) > 0 {
-			continue
-		}
-		if err := s.db.Compact(ctx, lower, end, false); err != nil {
-			return fmt.Errorf("store: compact the tables: %w", err)
-		}
-		lower = end
-	}
-	return nil
 }

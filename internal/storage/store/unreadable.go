@@ -1,6 +1,8 @@
 package store
 
 import (
+	"errors"
+
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/quorddb/quord/internal/storage/store/journal"
@@ -48,10 +50,31 @@ func (f readFile) ReadAt(p []byte, offset int64) (int, error) {
 	return n, markUnreadable(f.name, err)
 }
 
+// tableReader is a table that is open for reading.
+type tableReader struct{ *dataReader }
+
+func (f tableReader) ReadAt(p []byte, offset int64) (int, error) {
+	switch err := f.read(p, offset); {
+	case err == nil, errors.Is(err, errChecksum): // Pebble finds and reports that itself
+		return len(p), nil
+	case isDamage(err):
+		return 0, &unreadable{f.path, err}
+	default:
+		return 0, err
+	}
+}
+
 // Open implements vfs.FS.
 func (fs watchedFS) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
 	if isBlobFile(name) {
 		return fs.store.openBlob(name)
+	}
+	if isDataFile(name) {
+		r, err := fs.store.openData(name, opts...)
+		if err != nil {
+			return nil, markUnreadable(name, err)
+		}
+		return tableReader{r}, nil
 	}
 	f, err := fs.FS.Open(name, opts...)
 	if err != nil {

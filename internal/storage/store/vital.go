@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	iofs "io/fs"
+	"maps"
 	"slices"
 	"strings"
 
@@ -18,7 +19,7 @@ import (
 
 // No other node can replace a node's votes or its counts of starts and writes, and it must not start without them. They share their
 // tables with other keys, and a damaged index or footer hides a whole table. So each table and blob file has a parity, from which Open
-// restores the vital tables, and the files in which the last process has found damage. The files of parities are not synced, and their
+// restores the vital tables, and a read any file (mend.go). The files of parities are not synced, and their
 // errors do not make the store fail: a table is complete without one.
 
 const paritySuffix, damagedSuffix = ".parity", ".damaged"
@@ -46,17 +47,17 @@ func (s *Store) vitalRanges() []pebble.KeyRange {
 	return ranges
 }
 
-// markDamaged has the next Open mend a table. Its keys may have no other replica.
+// markDamaged notes on the disk that the node has gone on with a damaged file. So Open accepts the file even if it is cut off or gone.
 func (s *Store) markDamaged(table string) {
 	if s.cfg.Vital == "" {
 		return
 	}
 	f, err := s.bareFS.Create(markName(table), vfs.WriteCategoryUnspecified)
 	if err == nil {
-		err = f.Close()
+		err = errors.Join(f.Sync(), f.Close(), journal.SyncDir(s.cfg.FS, s.cfg.Dir))
 	}
 	if err != nil {
-		s.cfg.Logger.Warn("the next start will not mend a damaged table", "path", table, "cause", err)
+		s.cfg.Logger.Warn("the next start may refuse a damaged table", "path", table, "cause", err)
 	}
 }
 
@@ -75,6 +76,9 @@ func (s *Store) saveParity(table string, p *parity) {
 // Remove implements vfs.FS. A parity goes with its table.
 func (fs watchedFS) Remove(name string) error {
 	fs.store.separation.rewrites.removed(name)
+	if fs.store.damage.forget(name) {
+		_ = fs.FS.Remove(markName(name)) // the next Open removes what is left
+	}
 	if isDataFile(name) && fs.store.cfg.Vital != "" {
 		_ = fs.FS.Remove(parityName(name)) // there may be none, and the next Open removes what is left
 	}
@@ -98,46 +102,50 @@ func (fs watchedFS) Link(old, name string) error {
 // smallTablesBytes is the total size of the smallest tables, which each Open checks too. In a small store, that is all of them.
 const smallTablesBytes = 2 << 20
 
-// mendVital restores the tables that may hold the store's own keys or vital ones, and the marked files. It runs before Pebble is opened for writing, so
-// that no compaction meets the damage, and no cache keeps it.
+// mendVital restores the tables that may hold the store's own keys or vital ones, and the marked files. It reads them in
+// full, since no scrub reads votes and logs.
 func (s *Store) mendVital(files []dataFile) error {
 	names, err := s.bareFS.List(s.cfg.Dir)
 	if err != nil {
 		return fmt.Errorf("list it: %w", err)
 	}
-	slices.Sort(names)
 	needed := map[string]bool{}
 	slices.SortFunc(files, func(a, b dataFile) int { return cmp.Compare(a.size, b.size) })
 	room := int64(smallTablesBytes)
 	for _, f := range files {
 		needed[s.bareFS.PathBase(parityName(f.path))] = true
-		_, marked := slices.BinarySearch(names, s.bareFS.PathBase(markName(f.path)))
 		small := !isBlobFile(f.path) && f.size <= room
 		if small {
 			room -= f.size
 		}
-		if marked || f.vital || small {
-			s.mendAndReport(f)
+		if f.marked || f.vital || small {
+			intact := s.mendAndReport(f)
+			needed[s.bareFS.PathBase(markName(f.path))] = !intact
 		}
 	}
 	for _, name := range names {
 		isParity := strings.HasSuffix(name, paritySuffix) || strings.HasSuffix(name, blobParitySuffix)
-		if isParity && !needed[name] || strings.HasSuffix(name, damagedSuffix) {
+		if (isParity || strings.HasSuffix(name, damagedSuffix)) && !needed[name] {
 			err = errors.Join(err, s.bareFS.Remove(s.bareFS.PathJoin(s.cfg.Dir, name)))
 		}
 	}
 	return err
 }
 
-// mendAndReport mends a file if it is damaged, and logs the result.
-func (s *Store) mendAndReport(f dataFile) {
-	sectors, err := s.mend(f.path, f.size)
+// mendAndReport mends a file if it is damaged, and logs the result. It reports whether the parity confirms the whole file now.
+func (s *Store) mendAndReport(f dataFile) (intact bool) {
+	p := s.loadParity(f.path, f.size)
+	if p == nil {
+		return false
+	}
+	sectors, err := s.mend(f.path, p)
 	if err != nil { // its readers find the lost keys
 		s.cfg.Logger.Error("a table of the store cannot be mended", "path", f.path, "cause", err)
 	} else if sectors > 0 {
 		s.counts.corruptions.Add(1)
 		s.cfg.Logger.Error("a table of the store was damaged, and is mended from its parity", "path", f.path, "sectors", sectors)
 	}
+	return err == nil
 }
 
 // overlaps reports whether a table may hold keys of Pebble in [lower, upper).
@@ -146,18 +154,14 @@ func overlaps(t *pebble.SSTableInfo, lower, upper []byte) bool {
 }
 
 // mend overwrites the damaged sectors of a table, and returns their number. A crash meanwhile damages no other one.
-func (s *Store) mend(table string, size int64) (sectors int, err error) {
-	p := s.loadParity(table, size)
-	if p == nil {
-		return 0, nil
-	}
+func (s *Store) mend(table string, p *parity) (sectors int, err error) {
 	f, err := s.bareFS.Open(table)
 	if err != nil {
 		return 0, err
 	}
 	restored, err := p.restore(func(sector []byte, offset int64) (bool, error) {
 		_, err := f.ReadAt(sector, offset)
-		if err != nil && journal.Unreadable(err) {
+		if isDamage(err) {
 			return false, nil
 		}
 		return true, err
@@ -168,7 +172,8 @@ func (s *Store) mend(table string, size int64) (sectors int, err error) {
 	if f, err = s.bareFS.OpenReadWrite(table, vfs.WriteCategoryUnspecified); err != nil {
 		return 0, err
 	}
-	for offset, sector := range restored {
+	for _, offset := range slices.Sorted(maps.Keys(restored)) { // a file that was cut off grows again
+		sector := restored[offset]
 		if _, err = f.WriteAt(sector, offset); err == nil {
 			_, err = f.ReadAt(sector, offset) // a disk may fail to replace a bad sector
 		}

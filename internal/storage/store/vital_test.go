@@ -11,8 +11,9 @@ import (
 	"github.com/quorddb/quord/internal/storage/store"
 )
 
-// A damaged footer hides all keys of a table. They count as damaged, never as absent, and a restart brings them back.
-func TestTheNextOpenMendsADamagedTable(t *testing.T) {
+// A damaged footer hides all keys of a table, and so does a missing end. Its parity brings them back. Without one they count as damaged,
+// never as absent, and the store starts again.
+func TestTablesWithADamagedEnd(t *testing.T) {
 	short.Skip(t, short.Size)
 	const keys = 8000
 	cfg := store.Config{Dir: t.TempDir(), Vital: "a", MemTableBytes: 64 << 10, CheckpointBytes: 32 << 20}
@@ -33,29 +34,47 @@ func TestTheNextOpenMendsADamagedTable(t *testing.T) {
 			t.Fatal(err)
 		}
 	})
-	for _, name := range glob(t, cfg.Dir, "*.sst") {
-		info, err := os.Stat(name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		damage(t, name, int(info.Size())-1)
-	}
-	for _, mended := range []bool{false, true} {
+	damaged := func() (n int) {
 		use(func(s *store.Store) {
-			damaged := 0
 			for i := range keys {
 				if _, err := s.Get(fmt.Appendf(nil, "key%06d", i)); errors.Is(err, kv.ErrCorrupt) {
-					damaged++
+					n++
 				} else if err != nil {
 					t.Fatalf("key %d: %v", i, err)
 				}
 			}
-			if damaged == keys || mended != (damaged == 0) {
-				t.Errorf("after a restart: %v; %d of %d keys are damaged", mended, damaged, keys)
-			}
 		})
+		return n
+	}
+	var last string
+	for i, name := range glob(t, cfg.Dir, "*.sst") {
+		info, err := os.Stat(name)
+		if damage(t, name, int(info.Size())-1); err == nil && i%2 == 1 {
+			err = os.Truncate(name, info.Size()-300)
+		}
+		if last = name; err != nil {
+			t.Fatal(err)
+		}
+	}
+	if n := damaged(); n > 0 {
+		t.Errorf("%d of %d keys are damaged", n, keys)
 	}
 	if tables, others := glob(t, cfg.Dir, "*.sst"), glob(t, cfg.Dir, "0*.[pd]*"); len(others) != len(tables) {
 		t.Errorf("want the parity of each table, and no mark: %v", others)
+	}
+	if damage(t, last, 100<<10); damaged() > 0 {
+		t.Error("a block in the middle is not mended")
+	}
+	for _, at := range []int{0, 8 << 10} { // more than the parity covers
+		damage(t, last, at)
+	}
+	if damaged() == 0 {
+		t.Fatal("the last table has no keys")
+	}
+	if err := os.Truncate(last, 100<<10); err != nil {
+		t.Fatal(err)
+	}
+	if n := damaged(); n == 0 || n == keys {
+		t.Errorf("%d of %d keys are damaged", n, keys)
 	}
 }

@@ -26,7 +26,8 @@ func (s *Store) WritesFiles() bool { return s.fileOperations.Load() > 0 }
 const markerPrefix = "marker."
 
 // Create implements vfs.FS. Pebble syncs the directory only after it has created a file and the marker that names it. POSIX allows
-// that only the marker survives a power failure. So the directory is synced before the marker is created, too.
+// that only the marker survives a power failure. So the directory is synced before the marker is created, too. Pebble 2.1 also
+// removes the old marker without a sync of the new one, which is empty.
 func (fs watchedFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	if strings.HasPrefix(fs.PathBase(name), markerPrefix) {
 		if err := fs.syncDir(fs.PathDir(name)); err != nil {
@@ -41,6 +42,11 @@ func (fs watchedFS) Create(name string, category vfs.DiskWriteCategory) (vfs.Fil
 	f, err := retryIfFull(fs.store, func() (vfs.File, error) { return fs.FS.Create(name, category) })
 	if f, err = fs.watch(f, "create", name, err); err != nil {
 		return nil, err
+	}
+	if strings.HasPrefix(fs.PathBase(name), markerPrefix) {
+		if err := f.Sync(); err != nil {
+			return nil, errors.Join(err, f.Close())
+		}
 	}
 	return fs.store.bufferTable(f, name), nil
 }

@@ -1,0 +1,174 @@
+package store_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"sync/atomic"
+	"syscall"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"github.com/quorddb/quord/internal/base/short"
+	"github.com/quorddb/quord/internal/storage/kv"
+	"github.com/quorddb/quord/internal/storage/store"
+)
+
+// smallDisk is a store on a disk in memory, whose writes fail when it is full.
+type smallDisk struct {
+	blobStore
+	vfs.FS
+	bare   *vfs.MemFS
+	total  int64
+	filler atomic.Int64 // bytes of other files
+	random *rand.ChaCha8
+}
+
+func newSmallDisk(t *testing.T, total, checkpointBytes int64) *smallDisk {
+	t.Helper()
+	d := &smallDisk{bare: vfs.NewMem(), total: total, random: rand.NewChaCha8([32]byte{})}
+	d.FS = errorfs.Wrap(d.bare, errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if op.Kind == errorfs.OpFileWrite && d.free() == 0 {
+			return syscall.ENOSPC
+		}
+		return nil
+	}))
+	d.t, d.cfg = t, store.Config{Dir: "data", FS: sizedFS{d.FS, d}, Vital: "n", CheckpointBytes: checkpointBytes, MemTableBytes: 256 << 10}
+	d.open()
+	t.Cleanup(func() { d.must(d.Close()) })
+	d.must(d.SeparateValues())
+	return d
+}
+
+type sizedFS struct {
+	vfs.FS
+	disk *smallDisk
+}
+
+func (fs sizedFS) GetDiskUsage(string) (vfs.DiskUsage, error) {
+	return vfs.DiskUsage{AvailBytes: uint64(fs.disk.free()), TotalBytes: uint64(fs.disk.total)}, nil
+}
+
+func (d *smallDisk) sizeOf(dir string) (n int64) {
+	names, _ := d.bare.List(dir) // it may not exist yet
+	for _, name := range names {
+		if info, err := d.bare.Stat(d.bare.PathJoin(dir, name)); err == nil { // the store may have removed it since
+			n += info.Size()
+		}
+	}
+	return n
+}
+
+func (d *smallDisk) free() int64 {
+	return max(d.total-d.filler.Load()-d.sizeOf("data")-d.sizeOf("data/journal"), 0)
+}
+
+func (d *smallDisk) floor() int64 { return int64(store.MinFree(uint64(d.total))) }
+
+func (d *smallDisk) value(size int) []byte {
+	v := make([]byte, size)
+	d.random.Read(v)
+	return v
+}
+
+func (d *smallDisk) set(key string, size int) {
+	apply(d.t, d.Store, kv.Write{State: []kv.Op{{Kind: kv.Set, Key: []byte(key), Value: d.value(size)}}})
+}
+
+// awaitRoom calls Reclaim until a node would take writes again.
+func (d *smallDisk) awaitRoom(data int64) {
+	d.t.Helper()
+	d.await("the return of space", func() bool {
+		d.must(d.Reclaim(d.t.Context(), data))
+		return d.free() >= d.floor()*5/4
+	})
+}
+
+// A node refuses writes below the floor, and compactions follow the writes. So the garbage would stay, and the refusals with it.
+func TestALowDiskFreesOverwrittenValues(t *testing.T) {
+	short.Skip(t, short.Size)
+	const keys, size = 800, 32 << 10
+	d := newSmallDisk(t, 48<<20, 0)
+	for i := range keys {
+		d.set(fmt.Sprint("key", i), size)
+	}
+	low, pick := 0, rand.New(d.random)
+	for range 2 * keys {
+		if d.free() < d.floor() {
+			low++
+			d.awaitRoom(keys * size)
+		}
+		d.set(fmt.Sprint("key", pick.IntN(keys)), size)
+	}
+	if low == 0 {
+		t.Error("the disk was never low: this shows nothing")
+	}
+}
+
+// The log for an absent node is larger than the free space when it is truncated, and no write follows.
+func TestALowDiskFreesATruncatedLog(t *testing.T) {
+	const entries = 48
+	d := newSmallDisk(t, 32<<20, 0)
+	for i := range uint64(entries) {
+		d.set(fmt.Sprint("key", i), 64<<10)
+		apply(t, d.Store, kv.Write{Log: []kv.LogOp{{Group: 1, Append: []kv.Entry{{Index: i + 1, Term: 1, Data: d.value(64 << 10)}}}}})
+	}
+	d.must(d.Checkpoint())
+	d.filler.Store(d.free() - d.floor()*9/10)
+	d.must(d.Reclaim(t.Context(), entries*64<<10))
+	d.filler.Add(d.free() - d.floor()*9/10) // takes what the journal has given up
+	apply(t, d.Store, kv.Write{Log: []kv.LogOp{{Group: 1, Truncate: &kv.Position{Index: entries - 1, Term: 1}}}})
+	d.awaitRoom(entries * 64 << 10)
+}
+
+// A compaction or a checkpoint that fills the disk would end the node, which still serves reads and deletions.
+func TestStepsWaitForRoom(t *testing.T) {
+	const keys, size = 5000, 600 // these values stay in the tables
+	d := newSmallDisk(t, 32<<20, 0)
+	for range 2 {
+		for i := range keys {
+			d.set(fmt.Sprint("key", i*7919%keys), size)
+			if i%(keys/2) == keys/2-1 {
+				d.must(d.Checkpoint())
+			}
+		}
+		d.must(d.CompactAll(t.Context()))
+	}
+	d.must(d.Reclaim(t.Context(), keys*size))
+	for i := range keys / 8 {
+		d.set(fmt.Sprint("key", 8*i), size)
+	}
+	for free := int64(200 << 10); d.Backlog() > 0; free += 100 << 10 { // too little for the checkpoint, and then for the compaction
+		d.filler.Add(d.free() - free)
+		d.must(d.CompactAll(t.Context()))
+	}
+	before := d.TableBytes()
+	d.filler.Store(0)
+	if d.must(d.Reclaim(t.Context(), keys*size)); d.TableBytes() > before-keys/10*size {
+		t.Errorf("with room, the tables shrink only from %d to %d bytes", before, d.TableBytes())
+	}
+}
+
+// Pebble takes the values below a deleted range for alive until several checkpoints have come. Queues would take three times their size.
+func TestDeletedCollectionsLeaveLittleGarbage(t *testing.T) {
+	short.Skip(t, short.Size)
+	const alive, pages, size = 16, 32, 32 << 10
+	d := newSmallDisk(t, 1<<40, 64<<20)
+	for list := range 4 * alive {
+		for page := range pages {
+			d.set(fmt.Sprintf("list%03d/%02d", list, page), size)
+		}
+		if old := list - alive; old >= 0 {
+			apply(t, d.Store, kv.Write{State: []kv.Op{{Kind: kv.DeleteRange, Key: fmt.Appendf(nil, "list%03d/", old), Value: fmt.Appendf(nil, "list%03d0", old)}}})
+		}
+		if list%(alive+1) != alive {
+			continue
+		}
+		d.must(d.Checkpoint())
+		d.must(d.Tidy(t.Context(), alive*pages*size))
+	}
+	if got, data := d.BlobBytes(), int64(alive*pages*size); got > 2*data+data/8 { // a compaction is worth 16 MiB of garbage
+		t.Errorf("%d MiB of data take %d MiB", data>>20, got>>20)
+	}
+}
