@@ -266,7 +266,8 @@ func (c *Core) reconcile(p *tabletState, targets []ident.NodeID, add int) {
 		w.step, w.why = tablet.InProgress, "the tablet is split first"
 		return
 	}
-	w.step, w.why = p.group.Plan(c.now.Mono, steadyFirst(c.members, targets), c.members.Live, c.canLeadTablet(p), add)
+	leaving := outage.Leaving(c.members, p.group.Descriptor())
+	w.step, w.why = p.group.Plan(c.now.Mono, steadyFirst(c.members, targets), c.members.Live, c.canLeadTablet(p), add, leaving...)
 	c.tickHandover(p)
 	c.touch(p)
 }

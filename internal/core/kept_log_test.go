@@ -21,7 +21,15 @@ type absence struct {
 
 func newAbsence(t *testing.T) absence {
 	t.Helper()
-	w := newCluster(t, sim.Config{Seed: 1, Tablets: 1, ReplaceAfter: time.Hour, Adjust: func(_ *sim.Machine, c *core.Config) { c.MinFree = testMinFree }}, 3)
+	return newAbsenceWith(t, func(*sim.Machine, *core.Config) {})
+}
+
+func newAbsenceWith(t *testing.T, adjust func(*sim.Machine, *core.Config)) absence {
+	t.Helper()
+	w := newCluster(t, sim.Config{Seed: 1, Tablets: 1, ReplaceAfter: time.Hour, Adjust: func(m *sim.Machine, c *core.Config) {
+		c.MinFree = testMinFree
+		adjust(m, c)
+	}}, 3)
 	w.run(5 * time.Second)
 	leader, followers := w.nodesOf(0)
 	a := absence{w, leader, followers[0], followers[1]}
@@ -155,4 +163,21 @@ func TestStatusSaysWhenANodeWillHaveCaughtUp(t *testing.T) {
 	}) {
 		t.Errorf("the status does not say 10 s at 10 MiB a second: %+v", workers)
 	}
+}
+
+// Both survivors are low and refuse writes, so no write truncates the log that fills their disks. The store must take a checkpoint
+// first, because it withholds changes.
+func TestLowDisksGiveUpTheKeptLog(t *testing.T) {
+	withheld := map[*sim.Machine]int64{}
+	a := newAbsenceWith(t, func(m *sim.Machine, c *core.Config) {
+		c.Withheld = func(uint32) (int64, uint64) { return withheld[m], 0 }
+		c.MovesSoon = func() { withheld[m] = 0 }
+	})
+	a.overwrite(9)
+	a.mustKeep(8, 11, a.leader, a.follower)
+	for _, n := range []*sim.Machine{a.leader, a.follower} {
+		withheld[n] = 1 << 20
+		setDiskFree(n, testMinFree-1)
+	}
+	a.mustKeep(0, 3, a.leader, a.follower)
 }

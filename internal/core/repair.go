@@ -27,6 +27,7 @@ type repair struct {
 	requests int           // number of requests so far
 	// handedOverAt is when this replica, being unable to apply its log, last asked a damaged replica to lead.
 	handedOverAt time.Duration
+	recheck      recheck
 }
 
 // repairs holds all repairs under way.
@@ -149,13 +150,13 @@ func (c *Core) tickRepairs() {
 			}
 			p.group.AwaitRepair(coming)
 		}
-		if p.incoming != nil || c.now.Mono < m.askedAt+repairEvery {
-			continue
+		if p.incoming == nil && c.now.Mono >= m.askedAt+repairEvery {
+			if to := c.nextRepairSource(m); !to.IsZero() {
+				m.askedAt = c.now.Mono
+				c.out.Add(to, false, &ask)
+			}
 		}
-		if to := c.nextRepairSource(m); !to.IsZero() {
-			m.askedAt = c.now.Mono
-			c.out.Add(to, false, &ask)
-		}
+		m.recheck.step(c, p)
 	}
 }
 

@@ -1,6 +1,7 @@
 package core_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -93,4 +94,56 @@ func TestThreeStuckReplicasWait(t *testing.T) {
 		n.Start()
 	}
 	w.repaired(time.Minute)
+}
+
+// A shared storage fails for a moment, and no replica can apply a write. None can repair another, so without a second look the tablet
+// would be down until a restart.
+func TestReplicasGoOnWhenTheirDamageHasPassed(t *testing.T) {
+	w := newCluster(t, sim.Config{Seed: 1, Tablets: 1}, 3)
+	k, leader := key(0), w.Leader(0)
+	w.must(leader, "SET", k, "value")
+	w.run(time.Second)
+	for _, n := range w.nodes {
+		n.Memory().MarkBad(storedKey(k), append(storedKey(k), 0), 1)
+	}
+	leader.Ask("APPEND", k, " and more")
+	stuck := func() (n int) {
+		for _, m := range w.nodes {
+			if g := m.Core().Replica(0); g != nil && g.Stuck() {
+				n++
+			}
+		}
+		return n
+	}
+	w.until(30*time.Second, "three replicas that cannot apply the log", func() bool { return stuck() == 3 })
+	before := leader.Core().Replica(0)
+	if w.run(time.Minute); stuck() != 3 || leader.Core().Replica(0) != before {
+		t.Fatal("a replica was opened again although its record is unreadable")
+	}
+	for _, n := range w.nodes {
+		n.Memory().Heal()
+	}
+	w.repaired(time.Minute)
+	if got := w.must(leader, "GET", k); !strings.Contains(got, "value and more\r\n") {
+		t.Errorf("the key has %q", got)
+	}
+}
+
+// The only replica cannot read its head at the start. No other one can repair it, and the disk answers again later.
+func TestAReplicaIsOpenedWhenItsDamageHasPassed(t *testing.T) {
+	w := newCluster(t, sim.Config{Seed: 1, Tablets: 1}, 1)
+	n, k := w.nodes[0], key(0)
+	w.must(n, "SET", k, "value")
+	w.run(time.Second)
+	n.Kill()
+	n.Memory().MarkBad(head(0), append(head(0), 0), 1)
+	n.Start()
+	if w.run(time.Minute); n.Core().Replica(0) != nil {
+		t.Fatal("the replica is open: the test proves nothing")
+	}
+	n.Memory().Heal()
+	w.repaired(time.Minute)
+	if got := w.must(n, "GET", k); got != "$5\r\nvalue\r\n" {
+		t.Errorf("the key has %q", got)
+	}
 }

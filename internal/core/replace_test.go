@@ -8,6 +8,8 @@ import (
 
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/registry"
+	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/sim"
 )
 
 // holders returns the nodes that hold each tablet, from its leader's descriptor.
@@ -94,5 +96,37 @@ func TestCrashWhileReplacing(t *testing.T) {
 		}
 		fresh.CutAt(0)
 		w.settled(time.Minute)
+	}
+}
+
+// One of three nodes is dead, and a new one joins. If the survivors handed replicas over to it, the data would stay on two living nodes,
+// while the new node reports that the next one may stop.
+func TestSurvivorsKeepTheirReplicasWhileAVoterIsDead(t *testing.T) {
+	for _, end := range []string{"returns", "is replaced"} {
+		w := newCluster(t, sim.Config{Seed: 1, ReplaceAfter: time.Minute}, 3)
+		dead := w.nodes[2]
+		dead.Kill()
+		fresh := w.join()
+		w.run(40 * time.Second)
+		learners := 0
+		for tab := range slots.Tablets() {
+			d := w.Leader(tab).Core().Replica(tab).Descriptor()
+			for _, n := range w.nodes[:2] {
+				if r, ok := d.Find(n.Node()); !ok || r.Role != tablet.Voter {
+					t.Errorf("%s is no longer a voter of tablet %d", n.Name(), tab)
+				}
+			}
+			if voters := len(d.Voters()); voters != 3 {
+				t.Errorf("tablet %d has %d voters", tab, voters)
+			}
+			learners += len(d.Replicas) - 3
+		}
+		if learners == 0 || fresh.Core().Ready() == nil {
+			t.Errorf("the new node has %d replicas, and its readiness is %v; want some, and an error", learners, fresh.Core().Ready())
+		}
+		if end == "returns" {
+			dead.Start()
+		}
+		w.settled(2 * time.Minute)
 	}
 }

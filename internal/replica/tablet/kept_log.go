@@ -123,7 +123,7 @@ func (k KeptLog) Trim() bool {
 	if g.cfg.Withheld != nil {
 		if withheld, _ := g.cfg.Withheld(g.cfg.Tablet); withheld > fewWithheld {
 			// A truncation outside apply makes the store write the withheld changes first, which delays clients.
-			if k.Bytes() > 2*lagging*maxTail {
+			if k.Bytes() > 2*lagging*maxTail || g.diskLow() { // a low disk refuses the write that would truncate
 				g.cfg.CheckpointSoon()
 			}
 			return false
@@ -132,6 +132,8 @@ func (k KeptLog) Trim() bool {
 	f.idle = true
 	return true
 }
+
+func (g *Group) diskLow() bool { return g.cfg.DiskLow != nil && g.cfg.DiskLow() }
 
 // limit returns the index up to which the log may be truncated, at most to.
 func (k KeptLog) limit(to uint64) uint64 {
@@ -142,7 +144,7 @@ func (k KeptLog) limit(to uint64) uint64 {
 		return to
 	}
 	f.size = max(f.size, size)
-	if k.bytesAfter(f.index) > min(f.size/keptShare, size) || g.cfg.DiskLow != nil && g.cfg.DiskLow() {
+	if k.bytesAfter(f.index) > min(f.size/keptShare, size) || g.diskLow() {
 		return to
 	}
 	return f.index

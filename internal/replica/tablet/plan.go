@@ -73,8 +73,9 @@ func (s Step) Continues() bool { return s != Settled && s != Waiting && s != Stu
 // A new replica is a learner until it has caught up. A joint change removes at most as many voters as it adds. A
 // group does not stay at two voters if three targets are live: two learners catch up and become voters together. A
 // leader that is to be removed hands leadership over first. Nothing changes while a majority of the current or the
-// future voters is unreachable: such a proposal would be decided later, when it may be wrong.
-func (g *Group) Plan(now time.Duration, targets []ident.NodeID, live, able func(ident.NodeID) bool, add int) (Step, string) {
+// future voters is unreachable: such a proposal would be decided later, when it may be wrong. While a voter is
+// unreachable and stays, no living voter is removed, except those on the leaving nodes.
+func (g *Group) Plan(now time.Duration, targets []ident.NodeID, live, able func(ident.NodeID) bool, add int, leaving ...ident.NodeID) (Step, string) {
 	d := &g.head.descriptor
 	if !g.Serving() || len(targets) == 0 {
 		return InProgress, "no leader with an entry of its own term"
@@ -128,6 +129,15 @@ func (g *Group) Plan(now time.Duration, targets []ident.NodeID, live, able func(
 	if n := min(len(missing), max(add, 0), max(1, len(targets)-len(voters)-len(ready)-len(behind))); n > 0 {
 		return g.add(missing[:n])
 	}
+	held := false
+	if slices.ContainsFunc(voters, func(r Replica) bool { return !live(r.Node) && wanted(r.Node) }) {
+		// A learner that would replace a living voter stays a learner. As one more voter, it would be one more node that must not fail.
+		before := len(surplus)
+		surplus = slices.DeleteFunc(surplus, func(r Replica) bool { return live(r.Node) && !slices.Contains(leaving, r.Node) })
+		if held = len(surplus) < before; held {
+			ready = ready[:min(len(ready), max(0, len(targets)-len(voters)+len(surplus)))]
+		}
+	}
 	if step, why, ok := g.promote(now, voters, ready, behind, surplus, missing, len(targets), live, able); ok {
 		return step, why
 	}
@@ -141,7 +151,11 @@ func (g *Group) Plan(now time.Duration, targets []ident.NodeID, live, able func(
 		return Waiting, "the budget of transfers is used up"
 	}
 	g.plan.checkpoint.waiting = false // no change is wanted any more
-	return g.handOverToTarget(now, targets, able)
+	step, why := g.handOverToTarget(now, targets, able)
+	if step == Settled && held {
+		return Stuck, "a voter does not answer, so the others stay until it is back or replaced"
+	}
+	return step, why
 }
 
 // promote turns learners that have caught up into voters and removes as many surplus voters.

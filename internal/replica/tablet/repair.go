@@ -73,6 +73,12 @@ func (g *Group) planCorrupt(now time.Duration) (step Step, why string, ok bool) 
 // Corruption returns the first damage that this replica has found, or nil.
 func (g *Group) Corruption() error { return g.corruption.err }
 
+// DamageMayPass reports whether Scrub would find the damage of g again while it lasts. It does not if the replica differs from the others,
+// or if its log is damaged.
+func DamageMayPass(g *Group) bool {
+	return !g.corruption.lostLog && !errors.Is(g.corruption.err, ErrDiverged)
+}
+
 // Stuck reports whether damage prevents this replica from applying its log.
 func (g *Group) Stuck() bool { return g.corruption.stuck }
 

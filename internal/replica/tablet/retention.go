@@ -100,7 +100,7 @@ func (g *Group) truncationPoint() uint64 {
 		if near && applied.Index-lowest < g.lagEntries() && g.retention.applied < lagBytes {
 			to.Index = lowest
 		}
-		if lowest < applied.Index {
+		if lowest < applied.Index && !g.diskLow() {
 			tail *= lagging
 		}
 		if len(g.retention.rounds) > 0 {

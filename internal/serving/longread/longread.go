@@ -32,8 +32,13 @@ const (
 	singleElements = 1 << 17
 )
 
-// maxRunning is the number of reads of each class at the same time. The others wait.
-var maxRunning = [statemachine.ReadClasses]int{statemachine.Quick: 4, statemachine.Medium: 2, statemachine.Slow: 3}
+// maxRunning returns the number of reads of a class at the same time. The others wait. Slow reads are bounded by the memory of their
+// replies, and the others by the processors.
+func (l *Reads) maxRunning(class statemachine.ReadClass) int {
+	return [statemachine.ReadClasses]int{
+		statemachine.Quick: max(4, l.cfg.Lanes), statemachine.Medium: max(2, l.cfg.Lanes/2), statemachine.Slow: 3,
+	}[class]
+}
 
 // Host is the node whose tablets are read.
 type Host interface {
@@ -48,6 +53,8 @@ type Config struct {
 	Long  *statemachine.LongValues
 	// Timeout is how long a client waits for its reply.
 	Timeout time.Duration
+	// Lanes is half the number of processors, or 0.
+	Lanes int
 	// Background is set if the node has other goroutines. Otherwise the worker evaluates all reads.
 	Background bool
 	// Search pins a search to a state of its replica's indexes, and then calls ready. Or it ends the read.
@@ -153,7 +160,7 @@ func (r *longRead) Ended(o request.Outcome, replies [][]byte) {
 
 // startLongReads starts waiting reads of a class, as many as may run.
 func (l *Reads) startLongReads(class statemachine.ReadClass) {
-	for l.running[class] < maxRunning[class] && len(l.waiting[class]) > 0 {
+	for l.running[class] < l.maxRunning(class) && len(l.waiting[class]) > 0 {
 		queue := l.waiting[class]
 		r := queue[0]
 		queue[0], l.waiting[class] = nil, queue[1:]

@@ -35,6 +35,16 @@ func AbsentVoters(members *membership.Membership, d *tablet.Descriptor) (absent 
 	return absent
 }
 
+// Leaving returns the nodes of a group that an operator has told to leave, or has removed.
+func Leaving(members *membership.Membership, d *tablet.Descriptor) (leaving []ident.NodeID) {
+	for _, r := range d.Replicas {
+		if m, ok := members.Registry().Member(r.Node); !ok || m.State == registry.Leaving {
+			leaving = append(leaving, r.Node)
+		}
+	}
+	return leaving
+}
+
 // KeepAbsent returns the targets of a group, followed by its absent voters up to the group's size.
 //
 // If the operator takes another voter away, the rest may have no majority with all of these. Then as few as necessary go with it.
