@@ -108,6 +108,9 @@ func RunChurn(ctx context.Context, cfg Churn) (*ChurnResult, error) {
 	c.majority.init(r.w)
 	var settled time.Duration
 	err := c.live(ctx, &settled)
+	if err == nil && !c.broken() {
+		c.writeAll()
+	}
 	c.res.Result = *r.result(nil, settled)
 	c.res.Missed = c.missed()
 	return &c.res, err

@@ -252,6 +252,7 @@ var diskFaults = []kind{
 			})
 		}
 	}},
+	{name: "low", what: "several disks are nearly full for a while", least: sec, most: 20 * sec, weight: 2, named: true, do: lowDisks},
 	{name: "full", what: "a disk is full for a while", least: sec, most: 15 * sec, weight: 1, do: func(r *run, f Fault) {
 		if m := r.victim(f); m != nil {
 			room := int64(f.Size * 20_000)

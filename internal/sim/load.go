@@ -55,7 +55,8 @@ type Load struct {
 	direct    int // reads that a session answered without its node's worker
 	woken     int // clients that waited for data and got some
 	// noted, if not nil, is called with the outcome of each command; the call is nil if no reply arrived in time.
-	noted func(*op, *Call)
+	noted       func(*op, *Call)
+	mayLackRoom bool // a disk has been low, so writes may answer OOM
 }
 
 // client is connected to one node at a time, and waits for each reply.
@@ -424,15 +425,20 @@ func (l *Load) judge(k *keyHistory, o *op, q *Call, i int) {
 	}
 	o.reply = q.Outcome().Word()
 	switch q.Outcome() {
+	case request.DiskFull:
+		if !l.mayLackRoom {
+			l.w.violateKey(k.name, "%v answers %s", o.command(k.name), q.Reply())
+		}
+		fallthrough
+	case request.NotLeader, request.Busy, request.NoMajority:
+		// Certainly not applied: a client that sees its effect has found a violation.
+		l.Refused++
+		o.void, o.ret = true, l.w.now
 	case request.Unknown, request.Forgotten:
 		if !write {
 			l.w.violateKey(k.name, "a read is uncertain: %s", q.Reply())
 		}
 		lost()
-	case request.NotLeader, request.Busy, request.NoMajority:
-		// Certainly not applied: a client that sees its effect has found a violation.
-		l.Refused++
-		o.void, o.ret = true, l.w.now
 	default:
 		l.w.violateKey(k.name, "%v answers %s", o.command(k.name), q.Reply())
 	}

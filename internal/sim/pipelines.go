@@ -269,7 +269,7 @@ func (c *pipeliner) judge(q *Pipeline, commands []ownCommand) {
 			for _, k := range cmd.keys {
 				k.lost = k.lost || cmd.write
 			}
-		case strings.HasPrefix(reply, "-NOSCRIPT") && q.homeless:
+		case strings.HasPrefix(reply, "-NOSCRIPT") && q.homeless, strings.HasPrefix(reply, "-OOM") && c.l.mayLackRoom:
 		default:
 			applied = applied || cmd.write
 			if cmd.write && slices.ContainsFunc(cmd.keys, func(k *ownKey) bool { return slices.Contains(failed, k) }) {

@@ -194,6 +194,9 @@ func Run(ctx context.Context, opts Options) (*Result, error) {
 	}
 	var settled time.Duration
 	err := r.live(ctx, plan, &settled)
+	if err == nil && !r.broken() {
+		r.writeAll()
+	}
 	res := r.result(plan, settled)
 	return res, err
 }

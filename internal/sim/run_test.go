@@ -184,3 +184,18 @@ func TestWantedCopies(t *testing.T) {
 		t.Error("no write had too few replicas: the faults prove nothing")
 	}
 }
+
+// Nearly full disks cost some writes, and none that was acknowledged. Afterwards all keys can be written.
+func TestLowDisks(t *testing.T) {
+	opts := Options{
+		Config: Config{Seed: 9200, Quiet: true}, Nodes: 3, Length: short.Choose(2*time.Minute, 20*time.Second),
+		Mix: newMix(t, "low,low,low,kill,power,join,pause"),
+	}
+	res := newRun(t, opts)
+	for _, v := range res.Violations {
+		t.Errorf("%v\nfaults: %v", v, res.Faults)
+	}
+	if res.Faults["low"] == 0 {
+		t.Error("no disk was low")
+	}
+}

@@ -24,6 +24,7 @@
 //   - a reply that is invalid for its command;
 //   - a process that ended by itself, or a log with a panic, a data race, or a replica that differs from the others;
 //   - a cluster that is not healthy within a minute after the last fault was undone;
+//   - a key or a tablet that takes no write at the end, although only nodes that had stopped were started again;
 //   - a subcommand (leave, replace, remove) that failed without a reason.
 //
 // A process that ends by itself ends the round at once (process_watch.go). The results up to then are checked.

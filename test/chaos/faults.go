@@ -38,6 +38,8 @@ func init() {
 		{name: "clock", does: "the wall clock of one node jumps by up to a day, twice, and back", run: clock},
 		{name: "clocks", does: "the wall clocks of all nodes are wrong by hours to ten years, for seconds", run: clocks},
 		{name: "disk", does: "the disk of one node is filled, almost or completely, and freed", run: fullDisk},
+		{name: "low-disks", does: "the disks of two nodes are just below their floor, until the nodes have freed deleted values", run: lowDisks},
+		{name: "names", does: "the name server is slow or silent, and all links break for some seconds", run: silentNames},
 		{name: "sector", does: "a sector of one node's tables is unreadable for a while, also after a restart", run: badSector},
 		{name: "join", does: "a new node joins under load", run: joinOne},
 		{name: "leave", does: "a node leaves under load", run: leave},

@@ -41,6 +41,7 @@ type round struct {
 	start   time.Time
 	cluster *cluster.Cluster
 	net     *links.Network
+	names   *nameServer     // nil with --upgrade, because the release would ask the name servers of the machine
 	all     *workload.Nodes // nodes that the workloads use: all members
 	calm    *workload.Nodes // nodes that the probes use: members without a fault
 	batches *workload.Batches
@@ -71,6 +72,13 @@ func runRound(ctx context.Context, o options, seed uint64, length time.Duration)
 	}
 	result = r.report
 	cfg := r.draw(rng, o)
+	if !o.upgrade {
+		if r.names, err = startNameServer(); err != nil {
+			return result, err
+		}
+		defer r.names.conn.Close()
+		cfg.HostName = hostName
+	}
 	r.cluster, err = cluster.New(cfg)
 	if err != nil {
 		return result, err
@@ -131,7 +139,7 @@ func runRound(ctx context.Context, o options, seed uint64, length time.Duration)
 func (r *round) draw(rng *rand.Rand, o options) cluster.Config {
 	pick := func(of ...int) int { return of[rng.IntN(len(of))] }
 	cfg := cluster.Config{
-		Nodes: pick(3, 4, 5, 5, 6), Tablets: pick(1, 1, 16, 64), Tags: []string{"testclock", "testdisk", "testlanes", "testschedule"},
+		Nodes: pick(3, 4, 5, 5, 6), Tablets: pick(1, 1, 16, 64), Tags: []string{"testclock", "testdisk", "testlanes", "testnames", "testschedule"},
 		ReplaceAfter: time.Duration(pick(3, 10, 300)) * time.Second,
 	}
 	if o.nodes != 0 {
@@ -295,6 +303,9 @@ func (r *round) runLoad(ctx context.Context, rng *rand.Rand, kinds []*fault, len
 	}
 	if err = errors.Join(err, missed, r.judge(ctx, history, ledger, sums)); err == nil && changes != nil {
 		err = r.judgeFeed(ctx, changes)
+	}
+	if err == nil {
+		err = r.writeAll(ctx)
 	}
 	if err == nil {
 		err = r.compare(ctx)

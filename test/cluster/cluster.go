@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -44,6 +45,8 @@ type Config struct {
 	// Paths, if not nil, returns both directions between two nodes by their indexes, the lower one first. The cluster then has a Network,
 	// which takes the place of Links.
 	Paths func(a, b int) links.Link
+	// HostName, if not empty, is the name that the nodes advertise and join at, with Links. It must resolve to 127.0.0.2.
+	HostName string
 	// Token is the join token of all nodes. They then listen for their peers at every address of the machine, because a
 	// node at a loopback address asks for no token.
 	Token string
@@ -167,7 +170,7 @@ func (c *Cluster) Add() (*Node, error) {
 	} else {
 		var peers []string
 		for _, other := range c.Nodes {
-			peers = append(peers, other.PeerAddr)
+			peers = append(peers, strings.Replace(other.PeerAddr, linkedHost, cmp.Or(c.cfg.HostName, linkedHost), 1))
 		}
 		n.flags = append(n.flags, "--join", strings.Join(peers, ","))
 	}
@@ -190,7 +193,7 @@ func (c *Cluster) address(n *Node) error {
 	host := loopback
 	if c.cfg.Links != nil {
 		host = linkedHost
-		n.flags = append(n.flags, "--advertise", host)
+		n.flags = append(n.flags, "--advertise", cmp.Or(c.cfg.HostName, host))
 	}
 	for _, addr := range []*string{&n.Addr, &n.PeerAddr, &n.HTTPAddr, &n.ClusterAddr} {
 		port, err := freeport.Take([]string{linkedHost})
@@ -284,7 +287,11 @@ func (c *Cluster) Quord(ctx context.Context, n *Node, args ...string) (stdout, s
 	if c.cfg.Password != "" {
 		args = append(args, "--password", c.cfg.Password)
 	}
-	return Run(ctx, append(args, "--addr", n.Addr)...)
+	args = append(args, "--addr", n.Addr)
+	if c.cfg.HostName != "" { // only the nodes' build can resolve it
+		return runBinary(ctx, c.binary, args)
+	}
+	return Run(ctx, args...)
 }
 
 // Run runs quord and returns its output and its exit code. err is only set if the command could not be run or was ended
@@ -294,6 +301,10 @@ func Run(ctx context.Context, args ...string) (stdout, stderr []byte, code int, 
 	if err != nil {
 		return nil, nil, 0, err
 	}
+	return runBinary(ctx, binary, args)
+}
+
+func runBinary(ctx context.Context, binary string, args []string) (stdout, stderr []byte, code int, err error) {
 	var out, errs strings.Builder
 	cmd := exec.CommandContext(ctx, binary, args...)
 	cmd.Env, cmd.Stdout, cmd.Stderr = environ(), &out, &errs
