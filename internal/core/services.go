@@ -42,7 +42,7 @@ func (c *Core) startServices() (err error) {
 	c.quorums, c.waits, c.copies = quorum.New(node, h, &c.long), waits.New(node), acks.New(node, cfg.RequestTimeout)
 	c.txn = transactions{coordinator.New(node, transactionHost{c}), participant.New(node, transactionHost{c})}
 	c.witness, c.backups, c.layouts = witness.New(node, cfg.Key, cfg.Sign), cut.New(node, cutHost{c}, c.store), layouts.New(node, c.statusOf)
-	cfg.Indexing.Store = c.store
+	cfg.Indexing.Store, cfg.Indexing.Lanes = c.store, cfg.Lanes.Count
 	c.indexes = indexing.New(cfg.Indexing, node)
 	c.census = census.New(node, c.indexes.Report)
 	c.fetches.Node, c.fetches.InBackground = node, cfg.Background != nil

@@ -13,8 +13,6 @@ import (
 )
 
 const (
-	// maxRounds bounds the concurrent rounds of a node. maxIdleRounds bounds the idle ones, for which no search or heir waits.
-	maxRounds, maxIdleRounds = 4, 1
 	// gatherFor is how long a few pending keys wait for others, unless a search needs them.
 	gatherFor = 20 * time.Millisecond
 	// enoughKeys is the number of pending keys at which a round is due at once.
@@ -32,9 +30,17 @@ type Config struct {
 	Uses func(bytes int64)
 	// Commands is shared with the sessions of the node. It may be nil.
 	Commands *ft.Commands
+	// Lanes is half the number of processors, or 0.
+	Lanes int
 	// Pending bounds the pending keys of a replica, and the documents in a step of a walk; 0 means defaultPending. Tests lower it.
 	Pending int
 }
+
+// maxRounds bounds the concurrent rounds of a node.
+func (c *Config) maxRounds() int { return max(4, c.Lanes) }
+
+// maxIdleRounds bounds the idle rounds, for which no search or heir waits. They take an eighth of the processors, or one.
+func (c *Config) maxIdleRounds() int { return max(1, c.Lanes/4) }
 
 // DefaultBytes is the default of Config.Bytes.
 const DefaultBytes = 128 << 20
@@ -105,7 +111,7 @@ func (s *Service) Next() time.Duration {
 		if len(r.waiting) > 0 {
 			next = min(next, r.waiting[0].since+patience)
 		}
-		if s.rounds < maxRounds && s.idleRounds < maxIdleRounds && r.mayBegin() { // otherwise the end of a round comes first
+		if s.rounds < s.cfg.maxRounds() && s.idleRounds < s.cfg.maxIdleRounds() && r.mayBegin() { // otherwise the end of a round comes first
 			next = min(next, r.dueAt())
 		}
 	}
@@ -132,7 +138,7 @@ func (s *Service) stepQueue() {
 	for i := 0; i < len(s.queue); i++ { // the queue may grow meanwhile
 		r := s.queue[i]
 		r.serveWaiting()
-		if r.mayBegin() && s.rounds < maxRounds && (r.isAwaited() || s.idleRounds < maxIdleRounds && s.node.Now >= r.dueAt()) {
+		if r.mayBegin() && s.rounds < s.cfg.maxRounds() && (r.isAwaited() || s.idleRounds < s.cfg.maxIdleRounds() && s.node.Now >= r.dueAt()) {
 			s.queue[i], begun = nil, append(begun, r)
 			r.beginRound()
 		}

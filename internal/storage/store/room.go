@@ -14,8 +14,8 @@ const (
 	// The floor is a share of the disk, but no more than the store needs to finish its current work.
 	maxMinFree   = 1 << 30
 	minFreeShare = 16
-	// checkpointsPerFloor is the number of checkpoints that fit into the floor: those that are merged together, and as much of the
-	// level below. The largest floor has room for so many of the largest checkpoints.
+	// checkpointsPerFloor is the number of checkpoints that fit into the floor. A compaction merges half as many with a
+	// level of the same size. The largest floor has room for so many of the largest checkpoints.
 	checkpointsPerFloor = 2 * checkpointsPerCompaction
 	// tablesPerFloor is the number of tables that fit into it. A compaction takes one, and about ten of the next level.
 	tablesPerFloor = 16

@@ -91,7 +91,7 @@ func (s *Store) sliceFits(lower, upper []byte, current bool) (bool, error) {
 		size = func(t *pebble.SSTableInfo) int64 { return int64(s.sizeWithValues(t)) }
 	}
 	needs := largestStep(levels, bounds{lower, upper}, size)
-	if current && needs > usable { // a compaction writes only what is alive
+	if current && needs > usable { // a compaction writes only the live data
 		live, truncated := s.logBytes()
 		if bytes.Compare(upper, []byte{statePrefix}) <= 0 {
 			needs = min(needs, max(needs-truncated, live))
@@ -148,7 +148,7 @@ func largestStep(levels [][]pebble.SSTableInfo, slice bounds, size func(*pebble.
 	return max(largest, above)
 }
 
-// logBytes returns about the size of the log entries in the tables: those that are still needed, and the others.
+// logBytes returns about the size of the live and of the truncated log entries in the tables.
 func (s *Store) logBytes() (live, truncated int64) {
 	estimate := func(lower, upper []byte) int64 {
 		n, _ := s.db.EstimateDiskUsage(lower, upper) // 0 for a damaged table, which a compaction reports
