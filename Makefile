@@ -67,6 +67,10 @@ OUT := dist
 dist: ## the files of a release in dist/: binaries, deb, rpm, images, chart (VERSION=v1.2.3 TARGETS='linux/amd64')
 	@go -C tools run ./dist -root .. -out '$(OUT)' -version '$(VERSION)' $(if $(TARGETS),-targets '$(TARGETS)')
 
+.PHONY: busybox
+busybox: ## gets the shell for the image VERSION-redis of `make dist`, from Debian
+	@tools/busybox.sh bin/tools/busybox amd64 arm64
+
 .PHONY: run
 run: ## builds bin/quord quickly, and starts a ring of three on loopback (more: make run ARGS='--nodes 5')
 	CGO_ENABLED=0 go build -ldflags '$(LDFLAGS)' -o bin/ ./cmd/quord
@@ -270,6 +274,7 @@ packaged: packages ## installs the deb, and starts nodes from the image, the com
 	@tools/debian-packages.sh systemd-analyze=systemd strace=strace ip=iproute2 rpm=rpm \
 		/usr/share/bash-completion/bash_completion=bash-completion
 	@tools/conda.sh helm 4 kubernetes-helm
+	@tools/busybox.sh bin/tools/busybox $$(go env GOARCH)
 	@$(MAKE) --no-print-directory dist OUT=bin/dist TARGETS=linux/$$(go env GOARCH)
 	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak ./packaged $(ARGS)
 

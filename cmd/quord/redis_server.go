@@ -54,7 +54,8 @@ func (a *app) redisServer() *cobra.Command {
 			"binary with the name redis-server does the same. A - reads settings from the standard input.\n\n" +
 			"The settings apply at every start: --port, --bind, --unixsocket, --dir, --requirepass, --aclfile, --maxmemory and\n" +
 			"others. Those without a meaning, such as --save, are named in the log. An unknown one stops the start, as does a\n" +
-			"protection that Quord lacks. Clients on other machines need a password, unless you give --protected-mode no.\n\n" +
+			"protection that Quord lacks. Clients on other machines need a password, unless you give --protected-mode no\n" +
+			"or QUORD_PROTECTED_MODE=no.\n\n" +
 			"The first start imports the files of Redis in --dir, and leaves them as they are. The node keeps its own data in\n" +
 			"quord-node below that directory. `quord serve` with the same --dir lets it grow into a cluster.\n\n" +
 			"For tests: with QUORD_TEMPORARY=true, and neither dir nor QUORD_DIR, the node starts empty, and its data is removed at its end.",

@@ -44,7 +44,13 @@ func (a *app) serve() *cobra.Command {
 			}
 			return args(cobra.NoArgs)(cmd, given)
 		},
-		RunE: func(cmd *cobra.Command, _ []string) error {
+		RunE: func(cmd *cobra.Command, _ []string) (err error) {
+			defer func() {
+				if isUsage(err) && cmd.Flags().NFlag() == 0 && a.variable("QUORD_DIR") == "/data" { // the default command of the image
+					err = fmt.Errorf("to replace the image of Redis, use quord:%s-redis instead, which also imports the data. This image runs the node of a cluster:\n%w",
+						strings.ReplaceAll(thisBuild().Version, "+", "_"), err)
+				}
+			}()
 			cfg, err := config.Load(cmd.Flags(), a.environ)
 			if err != nil {
 				return err

@@ -3,6 +3,7 @@
 package packaged
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -28,6 +29,7 @@ type container struct {
 	host      string // the only name by which others find it
 	args, env []string
 	root, log string
+	user      string // "" is that of the image
 
 	ip      string // a new one at each start
 	process *exec.Cmd
@@ -36,8 +38,10 @@ type container struct {
 // starts counts the starts of containers, to number their addresses.
 var starts int
 
-func newNetwork(t *testing.T) *network {
-	n := &network{t: t, image: loadImage(t)}
+func newNetwork(t *testing.T) *network { return newNetworkOf(t, loadImage(t, "")) }
+
+func newNetworkOf(t *testing.T, im *image) *network {
+	n := &network{t: t, image: im}
 	run(t, "ip", "link", "add", "name", "pods", "up", "type", "bridge")
 	run(t, "ip", "address", "add", "10.77.0.254/24", "dev", "pods")
 	t.Cleanup(func() {
@@ -129,7 +133,7 @@ func (n *network) dial(ctx context.Context, kind, addr string) (net.Conn, error)
 func (c *container) command(words []string) *exec.Cmd {
 	chroot, err := exec.LookPath("chroot")
 	must(c.t, err)
-	cmd := exec.Command("ip", append([]string{"netns", "exec", c.ip, chroot, "--userspec=" + c.image.Config.User, c.root}, words...)...)
+	cmd := exec.Command("ip", append([]string{"netns", "exec", c.ip, chroot, "--userspec=" + cmp.Or(c.user, c.image.Config.User), c.root}, words...)...)
 	cmd.Env = slices.Concat(c.image.Config.Env, c.env)
 	return cmd
 }

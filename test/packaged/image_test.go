@@ -34,10 +34,11 @@ type descriptor struct {
 	Platform struct{ Architecture string }
 }
 
-func loadImage(t *testing.T) *image {
+// loadImage loads the image whose tag has a suffix.
+func loadImage(t *testing.T, suffix string) *image {
 	t.Helper()
 	dir := newDir(t)
-	run(t, "tar", "-xf", released(t, "*.oci.tar"), "-C", dir)
+	run(t, "tar", "-xf", released(t, "*.oci"+suffix+".tar"), "-C", dir)
 	blob := func(d descriptor) string {
 		name := filepath.Join(dir, "blobs", strings.Replace(d.Digest, ":", "/", 1))
 		if got := fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(read(t, name)))); got != d.Digest {

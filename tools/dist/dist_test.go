@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"golang.org/x/mod/modfile"
 	"golang.org/x/mod/zip"
 )
@@ -40,8 +41,19 @@ func TestDockerfileRunsAsTheImageDoes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if !strings.Contains(string(text), "for name in "+strings.Join(redisNames, " ")+";") {
+		t.Errorf("the Dockerfile does not give the binary the names %q", redisNames)
+	}
+	_, redis, _ := strings.Cut(string(text), "FROM scratch AS redis\n")
+	redis, plain, _ := strings.Cut(redis, "FROM scratch\n")
+	wantConfig(t, plain, imageConfig())
+	wantConfig(t, redis, redisImageConfig())
+}
+
+// wantConfig compares a stage of the Dockerfile with the configuration of an image.
+func wantConfig(t *testing.T, stage string, c v1.Config) {
 	got := map[string][]string{}
-	for line := range strings.Lines(string(text)) {
+	for line := range strings.Lines(stage) {
 		instruction, rest, _ := strings.Cut(line, " ")
 		var words []string
 		if json.Unmarshal([]byte(rest), &words) != nil {
@@ -49,10 +61,6 @@ func TestDockerfileRunsAsTheImageDoes(t *testing.T) {
 		}
 		got[instruction] = words
 	}
-	if !strings.Contains(string(text), "for name in "+strings.Join(redisNames, " ")+";") {
-		t.Errorf("the Dockerfile does not give the binary the names %q", redisNames)
-	}
-	c := imageConfig()
 	var ports []string
 	for port := range c.ExposedPorts {
 		ports = append(ports, strings.TrimSuffix(port, "/tcp"))
@@ -61,6 +69,7 @@ func TestDockerfileRunsAsTheImageDoes(t *testing.T) {
 	slices.Sort(got["EXPOSE"])
 	for instruction, want := range map[string][]string{
 		"USER": {c.User}, "ENV": c.Env, "EXPOSE": ports, "VOLUME": slices.Collect(maps.Keys(c.Volumes)), "ENTRYPOINT": c.Entrypoint, "CMD": c.Cmd,
+		"WORKDIR": strings.Fields(c.WorkingDir),
 	} {
 		if !slices.Equal(got[instruction], want) {
 			t.Errorf("%s is %q, but the image has %q", instruction, got[instruction], want)

@@ -25,6 +25,18 @@ const imageUser = 65532
 // redisNames are further names of the binary in the image. The packages lack them, so that they can be installed beside Redis.
 var redisNames = []string{"redis-server", "redis-cli", "valkey-server", "valkey-cli"}
 
+// variant is one of the images of a release.
+type variant struct {
+	suffix   string // of its tag, and in the names of its archives
+	config   func() v1.Config
+	files    func(arch string) ([]file, error) // besides those that all images have
+	licences string
+}
+
+var plainImage = variant{config: imageConfig, licences: "Apache-2.0", files: func(string) ([]file, error) {
+	return []file{{name: "data/", mode: 0o700, owner: imageUser}}, nil
+}}
+
 // imageConfig says how the image runs. deploy/Dockerfile says the same.
 func imageConfig() v1.Config {
 	return v1.Config{
@@ -38,25 +50,25 @@ func imageConfig() v1.Config {
 }
 
 // writeImages writes an archive for `docker load` for each binary, and one OCI archive with all of them.
-func (r *release) writeImages(binaries []binary) error {
-	tag, err := name.NewTag("quord:" + strings.ReplaceAll(r.version, "+", "_"))
+func (r *release) writeImages(v variant, binaries []binary) error {
+	tag, err := name.NewTag("quord:" + strings.ReplaceAll(r.version, "+", "_") + v.suffix)
 	if err != nil {
 		return err
 	}
 	index := mutate.IndexMediaType(empty.Index, types.OCIImageIndex)
 	for _, b := range binaries {
-		image, err := r.image(b)
+		image, err := r.image(v, b)
 		if err != nil {
 			return fmt.Errorf("the image for %s: %w", b.arch, err)
 		}
-		if err := tarball.WriteToFile(filepath.Join(r.out, fmt.Sprintf("quord_%s_%s.docker.tar", r.number(), b.arch)), tag, image); err != nil {
+		if err := tarball.WriteToFile(filepath.Join(r.out, fmt.Sprintf("quord_%s_%s.docker%s.tar", r.number(), b.arch, v.suffix)), tag, image); err != nil {
 			return err
 		}
 		index = mutate.AppendManifests(index, mutate.IndexAddendum{
 			Add: image, Descriptor: v1.Descriptor{Platform: &v1.Platform{OS: b.system, Architecture: b.arch}},
 		})
 	}
-	dir, err := layout.Write(filepath.Join(r.work, "oci"), empty.Index)
+	dir, err := layout.Write(filepath.Join(r.work, "oci"+v.suffix), empty.Index)
 	if err != nil {
 		return err
 	}
@@ -67,11 +79,11 @@ func (r *release) writeImages(binaries []binary) error {
 	if err != nil {
 		return err
 	}
-	return r.writeTar(fmt.Sprintf("quord_%s.oci.tar", r.number()), files)
+	return r.writeTar(fmt.Sprintf("quord_%s.oci%s.tar", r.number(), v.suffix), files)
 }
 
 // image returns the image of a binary. It has one layer, and no base.
-func (r *release) image(b binary) (v1.Image, error) {
+func (r *release) image(v variant, b binary) (v1.Image, error) {
 	program, err := os.ReadFile(filepath.Join(b.dir, "quord"))
 	if err != nil {
 		return nil, err
@@ -80,7 +92,11 @@ func (r *release) image(b binary) (v1.Image, error) {
 	if err != nil {
 		return nil, err
 	}
-	files := []file{{name: "data/", mode: 0o700, owner: imageUser}, {name: "tmp/", mode: 0o1777}}
+	own, err := v.files(b.arch)
+	if err != nil {
+		return nil, err
+	}
+	files := []file{{name: "tmp/", mode: 0o1777}}
 	for _, dir := range []string{"etc/", "etc/ssl/", "etc/ssl/certs/", "usr/", "usr/local/", "usr/local/bin/"} {
 		files = append(files, file{name: dir, mode: 0o755})
 	}
@@ -88,7 +104,7 @@ func (r *release) image(b binary) (v1.Image, error) {
 		files = append(files, file{name: "usr/local/bin/" + name, mode: 0o777, link: "quord"})
 	}
 	var content bytes.Buffer
-	err = r.pack(&content, append(files,
+	err = r.pack(&content, append(append(files, own...),
 		file{name: "LICENSES", content: licences},
 		file{name: "etc/ssl/certs/ca-certificates.crt", content: rootCertificates()},
 		file{name: "usr/local/bin/quord", mode: 0o755, content: program}))
@@ -101,11 +117,11 @@ func (r *release) image(b binary) (v1.Image, error) {
 		return nil, err
 	}
 	config := &v1.ConfigFile{
-		OS: b.system, Architecture: b.arch, Created: v1.Time{Time: r.time}, Config: imageConfig(), RootFS: v1.RootFS{Type: "layers"},
+		OS: b.system, Architecture: b.arch, Created: v1.Time{Time: r.time}, Config: v.config(), RootFS: v1.RootFS{Type: "layers"},
 	}
 	config.Config.Labels = map[string]string{
 		"org.opencontainers.image.version": r.version, "org.opencontainers.image.revision": r.commit,
-		"org.opencontainers.image.licenses": "Apache-2.0", "org.opencontainers.image.source": "https://github.com/quorddb/quord",
+		"org.opencontainers.image.licenses": v.licences, "org.opencontainers.image.source": "https://github.com/quorddb/quord",
 	}
 	image, err := mutate.ConfigFile(mutate.ConfigMediaType(mutate.MediaType(empty.Image, types.OCIManifestSchema1), types.OCIConfigJSON), config)
 	if err != nil {

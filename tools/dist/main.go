@@ -1,5 +1,5 @@
 // Command dist builds the files of a release: archives with static binaries, deb and rpm packages, images, the Helm chart,
-// and their checksums. It needs only Go and git.
+// and their checksums. It needs only Go and git, except for the image with a shell (redis_image.go).
 //
 // Every time in the files is that of the commit.
 package main
@@ -105,7 +105,12 @@ func (r *release) build(targets []string) error {
 		}
 	}
 	if len(linux) > 0 {
-		if err := errors.Join(r.writeImages(linux), r.writeChart()); err != nil {
+		if err := errors.Join(r.writeImages(plainImage, linux), r.writeChart()); err != nil {
+			return err
+		}
+	}
+	if len(linux) > 0 && hasShells(linux) {
+		if err := r.writeImages(redisImage, linux); err != nil {
 			return err
 		}
 	}

@@ -72,7 +72,7 @@ const maxErrors = 20
 // Load returns the settings for the arguments of redis-server. stdin is the standard input if ReadsStdin, and otherwise "".
 //
 // The variables of `quord serve` in environ count where the arguments are silent. QUORD_DIR takes the place of the working directory.
-// Without it and without dir, QUORD_TEMPORARY asks for a temporary one.
+// Without it and without dir, QUORD_TEMPORARY asks for a temporary one. QUORD_PROTECTED_MODE is the default of protected-mode.
 func Load(args []string, stdin string, environ []string) (*Settings, error) {
 	l := &loader{
 		Settings: Settings{
@@ -80,6 +80,11 @@ func Load(args []string, stdin string, environ []string) (*Settings, error) {
 		},
 		reader: reader{dir: cmp.Or(variable(environ, "QUORD_DIR"), "."), hasDir: variable(environ, "QUORD_DIR") != ""},
 		flags:  map[string]string{}, port: "6379", hosts: []string{"*", "-::*"},
+	}
+	if mode := variable(environ, config.ProtectedName); mode != "" {
+		if err := choose(&l.Protected, mode, yesOrNo); err != nil {
+			return nil, fmt.Errorf("%s %q: %w", config.ProtectedName, mode, err)
+		}
 	}
 	if err := l.read(args, stdin); err != nil {
 		return nil, err

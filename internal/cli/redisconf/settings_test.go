@@ -58,6 +58,11 @@ func TestMeaning(t *testing.T) {
 			t.Errorf("%+v: got %s, %v", c, got, err)
 		}
 	}
+	for args, want := range map[string]bool{"": false, "--protected-mode yes": true} {
+		if s, err := Load(strings.Fields(args), "", []string{"QUORD_PROTECTED_MODE=no"}); err != nil || s.Protected != want {
+			t.Errorf("the protected mode of the image for Redis with %q: %+v, %v", args, s, err)
+		}
+	}
 	if s, err := Load([]string{"--dir", "./"}, "", []string{"QUORD_DIR=/data"}); err != nil || s.Node.Dir != "/data" {
 		t.Errorf("the image would not use its volume: %+v, %v", s, err)
 	}

@@ -48,7 +48,8 @@ func (l *loader) loadUsers() error {
 			l.Warnings = append(l.Warnings, fmt.Sprintf("the user %s has no password, so its clients on other machines and in other containers "+
 				"are refused: set one (--requirepass), or --protected-mode no", name))
 		default:
-			l.Warnings = append(l.Warnings, fmt.Sprintf("the user %s has no password: everybody who reaches the port has its rights", name))
+			l.Warnings = append(l.Warnings, fmt.Sprintf("the user %s has no password, and the protected mode is off: everybody who reaches the port "+
+				"has its rights. --requirepass sets a password", name))
 		}
 	}
 	return nil

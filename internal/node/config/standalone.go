@@ -9,8 +9,11 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// TemporaryName is a variable of redis-server that is no setting of a node.
-const TemporaryName = "QUORD_TEMPORARY"
+// These variables of redis-server are no settings of a node.
+const (
+	TemporaryName = "QUORD_TEMPORARY"
+	ProtectedName = "QUORD_PROTECTED_MODE"
+)
 
 // LoadStandalone is like Load for a node in the place of redis-server. values has the settings that follow from those of Redis, by the
 // names of their flags. The environment may add others, but no address: node.Standalone has those.
