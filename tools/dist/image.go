@@ -29,7 +29,7 @@ var redisNames = []string{"redis-server", "redis-cli", "valkey-server", "valkey-
 type variant struct {
 	suffix   string // of its tag, and in the names of its archives
 	config   func() v1.Config
-	files    func(arch string) ([]file, error) // besides those that all images have
+	files    func(arch string) ([]file, error) // the files of this image alone
 	licences string
 }
 
