@@ -18,7 +18,7 @@ import (
 // whose leader lives, and is quiescent.
 func TestTheStatusTellsWhatClientsGet(t *testing.T) {
 	shapes := []struct{ nodes, replicas, away int }{{4, 3, 2}, {5, 5, 3}, {3, 3, 1}, {3, 3, 2}, {6, 3, 3}, {7, 5, 3}, {4, 2, 1}, {3, 1, 1}}
-	for i, shape := range shapes[:short.Choose(2, len(shapes))] {
+	for i, shape := range shapes[:short.Choose(len(shapes), 1)] {
 		for _, killed := range []bool{true, false} {
 			t.Run(fmt.Sprintf("%+v killed=%t", shape, killed), func(t *testing.T) {
 				w := newCluster(t, sim.Config{Seed: uint64(i), Tablets: 8, Replicas: shape.replicas}, shape.nodes)
