@@ -209,6 +209,23 @@ func TestAppendsKeepTheirOrder(t *testing.T) {
 	}
 }
 
+// A follower that returns gets a long entry once, although the leader probes it and heartbeats pass the entry.
+func TestProbeCrossesLinkOnce(t *testing.T) {
+	const size = 3_000_000
+	w := farCluster(t, over(7122, 1, sim.Path{RoundTrip: 20 * time.Millisecond, Bandwidth: size / 2}), 3)
+	leader, follower := w.Leader(0), w.Follower(0)
+	follower.Kill()
+	w.run(2 * time.Second)
+	w.answered(4*time.Second, leader.Ask("SET", key(0), strings.Repeat("v", size)))
+	before := w.Traffic()
+	follower.Start()
+	w.run(8 * time.Second)
+	if sent := w.Traffic().Since(before); sent.Bytes/size != 1 || sent.Messages[wire.KindSnapshotOffer] > 0 {
+		t.Errorf("%d bytes and %d snapshots were sent", sent.Bytes, sent.Messages[wire.KindSnapshotOffer])
+	}
+	w.settled(time.Minute)
+}
+
 // A copy fills a long link, and requests through its receiver do not wait for it.
 func TestCopyFillsFarLink(t *testing.T) {
 	const roundTrip, bandwidth, megabytes = 200 * time.Millisecond, 20_000_000, 48

@@ -80,6 +80,23 @@ func TestLeaderZones(t *testing.T) {
 	}
 }
 
+// A leader that stops hands over to a node in a leader zone, wherever the descriptor lists it.
+func TestHandOverStaysInLeaderZones(t *testing.T) {
+	for next := 1; next <= 2; next++ {
+		w, _ := twoNearOneFar(t, 7154, 1, 2*time.Millisecond)
+		first, zone := w.nodes[0], w.nodes[0].Core().Membership().Registry().Zone
+		w.change(first, leaderZones(zone(first.Node())+","+zone(w.nodes[next].Node())))
+		w.run(2 * time.Second)
+		w.settled(time.Minute)
+		old := w.Leader(0)
+		old.Do(func(c *core.Core) { c.HandOver() })
+		w.until(time.Second, "another leader", func() bool { return w.Leader(0) != nil && w.Leader(0) != old })
+		if l := w.Leader(0); l != first && l != w.nodes[next] {
+			t.Errorf("%s has handed over to %s, outside the leader zones", old.Name(), l.Name())
+		}
+	}
+}
+
 // A preferred node that comes and goes would stop its tablets at each loss. It leads again once it has stayed.
 func TestUnsteadyNodeDoesNotLead(t *testing.T) {
 	w, near := twoNearOneFar(t, 7151, 1, 150*time.Millisecond)

@@ -30,6 +30,10 @@ func (w *window) measure(now, roundTrip time.Duration, stored int64) {
 
 // windowOpen reports whether the next chunk of a snapshot may be sent.
 func (m *transfers) windowOpen(o *outgoing) bool {
+	if int(o.sent-o.stored) < len(o.sizes) {
+		// The chunk is sent again. The receiver may have stored it meanwhile, and its answers count only for chunks that are sent.
+		return true
+	}
 	used := max(o.unackedBytes, int(o.sent-o.stored)*bytesPerChunk)
 	if used < minWindow || used >= o.window.bytes {
 		return used < minWindow

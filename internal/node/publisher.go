@@ -106,7 +106,7 @@ func (p *publisher) carryOut() (ended []pubsub.Waiter) {
 }
 
 func (p *publisher) send(to ident.NodeID, frame []byte) {
-	err := p.net.Send(to, frame)
+	err := p.net.SendInOrder(to, frame)
 	if err == nil || errors.Is(err, peer.ErrNoConnection) || errors.Is(err, peer.ErrClosed) {
 		return
 	}

@@ -54,6 +54,8 @@ type transmitter struct {
 	free    time.Duration // when it has transmitted all bytes in its socket
 	lanes   [links.Lanes][]waitingFrame
 	pumping bool
+	// queued and written are the fields of links.Link.
+	queued, written uint64
 }
 
 // waitingFrame is a frame in the lane links.Long or links.Copy.
@@ -81,6 +83,9 @@ func (p Path) takes(bytes int) time.Duration {
 func (n *network) enqueue(l *link, side int, lane links.Lane, frame []byte) {
 	s := &l.senders[side]
 	s.lanes[lane] = append(s.lanes[lane], waitingFrame{frame: frame, since: n.w.now})
+	if lane == links.Long {
+		s.queued += uint64(len(frame))
+	}
 	if !s.pumping {
 		s.pumping = true
 		n.pump(l, side)
@@ -102,6 +107,7 @@ func (n *network) pump(l *link, side int) {
 		leaves := n.transmit(l, side, piece)
 		l.meters[1-side].Received(piece, l.path.takes(piece))
 		if lane == links.Long {
+			s.written += uint64(piece)
 			l.meters[side].Moved(f.since, n.w.now)
 			l.meters[1-side].Moved(f.since, n.w.now)
 		}
@@ -125,6 +131,6 @@ func (m *Machine) linkTo(node ident.NodeID) links.Link {
 	}
 	side := l.side(m.proc)
 	measured := l.meters[side].Link(m.w.now)
-	measured.Sending = len(l.senders[side].lanes[links.Long]) > 0
+	measured.Queued, measured.Written = l.senders[side].queued, l.senders[side].written
 	return measured
 }

@@ -17,6 +17,8 @@ const (
 	// MaxRoundTrip and MinRate, in bytes a second, are the limits of a link that the manual states. The status warns beyond them.
 	MaxRoundTrip = 500 * time.Millisecond
 	MinRate      = 20_000_000 / 8
+	// Far is the round trip from which a link is expected to be slow.
+	Far = 5 * time.Millisecond
 	// maxCounted bounds the round trip from which waits are derived.
 	maxCounted = 2 * time.Second
 	// LongMessage is the size from which a message takes the lane Long.
@@ -47,9 +49,12 @@ type Link struct {
 	Rate int64
 	// Occupied is true while a long message takes long to cross the link, in either direction, and for a moment afterwards.
 	Occupied bool
-	// Sending is true while frames wait in this node's lane Long.
-	Sending bool
+	// Queued counts the bytes that this node has put into the lane Long of this connection, and Written those that have left it.
+	Queued, Written uint64
 }
+
+// Sending reports whether frames wait in this node's lane Long.
+func (l Link) Sending() bool { return l.Written < l.Queued }
 
 // Table holds the links of a node. A nil Table stands for nodes without distance.
 type Table struct {

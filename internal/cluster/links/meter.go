@@ -56,7 +56,7 @@ func (m *Meter) Moved(begun, now time.Duration) {
 	m.occupiedAt = now
 }
 
-// Link returns the measurements. Sending is false.
+// Link returns the measurements. Queued and Written are 0.
 func (m *Meter) Link(now time.Duration) (l Link) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -20,15 +20,19 @@ import (
 const (
 	// maxPiece is the payload of a piece. With its header it fills whole records of TLS.
 	maxPiece = links.Piece - frameHeader
-	// farFrom is the round trip from which few bytes may wait in the socket. On a nearer link that would cost throughput.
-	farFrom = 5 * time.Millisecond
+	// longInOrder is the size from which SendInOrder uses the lane links.Long. It is more than links.LongMessage, because all later
+	// frames have to follow.
+	longInOrder = 1 << 20
+	// inOrder stands for the lane that addInOrder chooses.
+	inOrder = links.Lanes
 )
 
 // lane holds the waiting frames of links.Long or links.Copy. Its buffers begin with room for one header.
 type lane struct {
 	// These are guarded by outbox.mu.
 	pending, spare []byte
-	bytes          int // of pending, and of the rest of taken
+	bytes          int    // of pending, and of the rest of taken
+	queued         uint64 // all bytes so far
 
 	// Only the writer uses these.
 	taken   []byte
@@ -49,7 +53,29 @@ func (o *outbox) addTo(which links.Lane, payload []byte, limit int) error {
 	l.pending = l.pending[:max(len(l.pending), frameHeader)]
 	l.pending = append(binary.BigEndian.AppendUint32(l.pending, header(kindData, len(payload))), payload...)
 	l.bytes += frameHeader + len(payload)
+	l.queued += uint64(frameHeader + len(payload))
 	o.wakeWriter()
+	return nil
+}
+
+// written returns the number of bytes that have left the lane. outbox.mu is held.
+func (l *lane) written() uint64 { return l.queued - uint64(l.bytes) }
+
+// addInOrder adds a frame for SendInOrder. A short frame takes the lane links.Long too, while an earlier one waits there.
+func (o *outbox) addInOrder(payload []byte, limit int) error {
+	l := &o.lanes[links.Long]
+	o.mu.Lock()
+	follows := l.written() < o.inOrderEnd
+	o.mu.Unlock()
+	if !follows && len(payload) < longInOrder {
+		return o.add(payload, limit)
+	}
+	if err := o.addTo(links.Long, payload, limit); err != nil {
+		return err
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.inOrderEnd = l.queued
 	return nil
 }
 
@@ -114,12 +140,13 @@ func (w *flusher) flushPieces() (wrote bool, err error) {
 }
 
 // limitUnsent keeps the kernel from taking megabytes that short frames could not pass, once the link is found far or slow.
+// On other links that would cost throughput.
 func (w *flusher) limitUnsent() {
 	if w.limited {
 		return
 	}
 	l := w.c.meter.Link(w.c.t.now())
-	if w.limited = l.RoundTrip >= farFrom || l.Occupied; !w.limited {
+	if w.limited = l.RoundTrip >= links.Far || l.Occupied; !w.limited {
 		return
 	}
 	socket, ok := w.c.socket().(syscall.Conn)
@@ -177,7 +204,7 @@ func (t *Transport) Link(to ident.NodeID) links.Link {
 	l := c.meter.Link(t.now())
 	c.out.mu.Lock()
 	defer c.out.mu.Unlock()
-	l.Sending = c.out.lanes[links.Long].bytes > 0
+	l.Queued, l.Written = c.out.lanes[links.Long].queued, c.out.lanes[links.Long].written()
 	return l
 }
 

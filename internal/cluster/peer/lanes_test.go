@@ -83,7 +83,7 @@ func TestShortFramesPassLongOnes(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(150 * time.Millisecond)
-		if !a.Link(b.ID()).Sending {
+		if !a.Link(b.ID()).Sending() {
 			t.Error("the long frame does not count as waiting")
 		}
 		mustSend(t, a, b.ID(), "short")
@@ -94,12 +94,42 @@ func TestShortFramesPassLongOnes(t *testing.T) {
 			}
 		}
 		synctest.Wait()
-		if l := a.Link(b.ID()); l.Sending || !l.Occupied {
+		if l := a.Link(b.ID()); l.Sending() || !l.Occupied {
 			t.Errorf("after a slow frame the link is %+v", l)
 		}
 		time.Sleep(time.Second)
 		if a.Link(b.ID()).Occupied {
 			t.Error("the link stays occupied")
+		}
+	})
+}
+
+// A vote passes a long published message, and later published messages do not. Afterwards these are short frames again.
+func TestFramesInOrder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, a, b := openPair(t)
+		expect := func(err error, sizes ...int) {
+			t.Helper()
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, want := range sizes {
+				if got := len(b.next(t, "receive").payload); got != want {
+					t.Fatalf("a frame of %d bytes has arrived, want %d", got, want)
+				}
+			}
+			synctest.Wait()
+		}
+		inOrder := func(size int) error { return a.SendInOrder(b.ID(), make([]byte, size)) }
+		mustSend(t, a, b.ID(), "block")
+		err := errors.Join(inOrder(1), inOrder(8<<20), inOrder(2), a.Send(b.ID(), []byte("vote")), inOrder(3))
+		close(b.unblock)
+		expect(err, len("block"), 1, len("vote"), 8<<20, 2, 3)
+
+		before := a.Link(b.ID()).Queued
+		expect(inOrder(6), 6)
+		if l := a.Link(b.ID()); l.Queued != before || l.Sending() {
+			t.Errorf("a short frame has taken the lane of long ones: %+v", l)
 		}
 	})
 }

@@ -101,6 +101,12 @@ func (t *Transport) SendIn(lane links.Lane, to ident.NodeID, payload []byte) err
 	return t.send(to, lane, payload, true)
 }
 
+// SendInOrder is like Send, but the frames of Send may pass a long payload. The payloads of SendInOrder keep their order among
+// themselves. Calls for one node must not overlap.
+func (t *Transport) SendInOrder(to ident.NodeID, payload []byte) error {
+	return t.send(to, inOrder, payload, true)
+}
+
 // SendBackground is like Send, but causes no pings on the connection to a distant node; see SetDistant.
 func (t *Transport) SendBackground(to ident.NodeID, payload []byte) error {
 	return t.send(to, links.Short, payload, false)
@@ -117,9 +123,12 @@ func (t *Transport) send(to ident.NodeID, lane links.Lane, payload []byte, watch
 			c.watch.used.Store(true)
 		}
 		var err error
-		if lane == links.Short {
+		switch lane {
+		case links.Short:
 			err = c.out.add(payload, t.cfg.MaxQueue)
-		} else {
+		case inOrder:
+			err = c.out.addInOrder(payload, t.cfg.MaxQueue)
+		default:
 			err = c.out.addTo(lane, payload, t.cfg.MaxQueue)
 		}
 		if err == ErrQueueFull {

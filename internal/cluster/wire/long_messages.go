@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/links"
 )
 
 // Part is a part of a message that does not fit into a frame. Size is that of the whole message, with its kind and its length.
@@ -59,7 +60,9 @@ type transfer struct {
 	// moved is set when a part passes. The next Tick notes its time in movedAt.
 	moved   bool
 	movedAt time.Duration
-	stalled bool
+	// waitsUntil is when the next part has passed at the latest, even behind the longest frame. Otherwise it is lost.
+	waitsUntil time.Duration
+	stalled    bool
 }
 
 // send begins to send an encoded message, and keeps it. A request that is repeated meanwhile has the same answer, which is dropped.
@@ -129,9 +132,9 @@ func (l *LongMessages) HandlePart(from ident.NodeID, m *Part) (encoded []byte) {
 func (l *LongMessages) Tick(now time.Duration) {
 	abandoned := func(t *transfer) bool {
 		if t.moved {
-			t.moved, t.movedAt = false, now
+			t.moved, t.movedAt, t.waitsUntil = false, now, now+links.Crossing(maxWhole+FrameSize)
 		}
-		if l.out.Links.To(t.node).Occupied {
+		if now < t.waitsUntil && l.out.Links.To(t.node).Occupied {
 			t.movedAt = now
 		}
 		t.stalled = now >= t.movedAt+l.out.Links.Wait(stalledAfter, 2)

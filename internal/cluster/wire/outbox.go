@@ -46,8 +46,8 @@ type box struct {
 	to    ident.NodeID
 	parts [partsOfBox]part
 	used  bool
-	// longAppends holds the tablets whose appends may wait in the lane links.Long.
-	longAppends map[uint32]bool
+	// longAppends holds the tablets whose appends may wait in the lane links.Long, each with links.Link.Queued after its last long one.
+	longAppends map[uint32]uint64
 }
 
 type part struct {
@@ -189,6 +189,9 @@ func (o *Outbox) flush(which int, send func(to ident.NodeID, frame []byte)) {
 			send(b.to, p.open)
 		}
 		p.open = codec.ReuseBuffer(p.open)
+		if which == longPart {
+			o.placeAppends(b)
+		}
 	}
 }
 

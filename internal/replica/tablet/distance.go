@@ -4,6 +4,9 @@ import (
 	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
+
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/links"
 )
 
 // A far follower always lacks the entries of the last round trip, however fast it is. So a leader compares its followers with the commit
@@ -39,3 +42,39 @@ func (g *Group) stagger() time.Duration { return g.cfg.Links.Wait(g.cfg.Timing.S
 
 // IsAppend reports whether an encoded raft message is an append, with or without entries.
 func IsAppend(b []byte) bool { return len(b) > 0 && pb.MessageType(b[0]) == pb.MsgApp }
+
+// longAppends holds the last long append to each follower. While the library probes a follower, it sends its append again after each
+// response to a heartbeat. Heartbeats pass a long append, so its repetitions would fill a slow link.
+type longAppends map[uint64]longAppend
+
+type longAppend struct {
+	term, index uint64
+	until       time.Duration // when its answer is overdue; 0 until it was seen to wait for the link
+}
+
+// answerAfter is how long a follower may take to answer a long append that has crossed the link, apart from the distance.
+const answerAfter = 300 * time.Millisecond
+
+// note records a message that is sent, if it is a long append.
+func (l *longAppends) note(m *pb.Message, size int) {
+	if size < links.LongMessage || m.GetType() != pb.MsgApp {
+		return
+	}
+	if _, known := (*l)[m.GetTo()]; *l == nil || !known && len(*l) >= maxReplicas {
+		*l = longAppends{}
+	}
+	(*l)[m.GetTo()] = longAppend{term: m.GetTerm(), index: m.GetIndex()}
+}
+
+// repeats reports whether a message repeats a long append that is still under way to a node.
+func (l longAppends) repeats(g *Group, t *Turn, to ident.NodeID, m *pb.Message) bool {
+	last, ok := l[m.GetTo()]
+	if !ok || len(m.GetEntries()) == 0 || last.term != m.GetTerm() || last.index != m.GetIndex() {
+		return false
+	}
+	if t.Out.LongAppendWaits(to, g.cfg.Tablet) {
+		last.until = t.Now + g.cfg.Links.Wait(answerAfter, 2)
+		l[m.GetTo()] = last
+	}
+	return t.Now < last.until
+}

@@ -135,7 +135,7 @@ func (h *handover) pauses(now time.Duration, replica uint64) bool {
 // HandOver asks a voter that is able to lead and has caught up to take over. It reports whether there is such a
 // voter, or one that may be asked later.
 func (g *Group) HandOver(now time.Duration, able func(ident.NodeID) bool) bool {
-	voters := g.head.descriptor.Voters()
+	voters := g.Succession()
 	if _, ok := g.askToLead(now, voters, able); ok {
 		return true
 	}
@@ -186,7 +186,7 @@ func (g *Group) handOverToRemaining(now time.Duration, voters, surplus []Replica
 func (g *Group) handOverToTarget(now time.Duration, targets []ident.NodeID, able func(ident.NodeID) bool) (Step, string) {
 	for _, n := range targets {
 		if n == g.cfg.Node {
-			voters := g.head.descriptor.Voters()
+			voters := g.Succession()
 			if g.lease.revoked && !slices.ContainsFunc(voters, func(r Replica) bool { return !able(r.Node) }) {
 				if r, ok := g.askToLead(now, voters, able); ok {
 					return HandingOver, "to " + r.Node.Short() + ", because this leader has no lease"

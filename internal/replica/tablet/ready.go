@@ -112,8 +112,12 @@ func (g *Group) send(t *Turn, messages []*pb.Message) {
 		if m.GetType() == pb.MsgApp && len(m.GetEntries()) == 0 && g.idleAppend(m) {
 			continue
 		}
+		if g.long.repeats(g, t, to, m) {
+			continue
+		}
 		g.limitCommit(m)
 		t.scratch = appendMessage(t.scratch[:0], m, g.extensionOf(t.Now, m))
+		g.long.note(m, len(t.scratch))
 		t.Out.Raft(to, g.cfg.Tablet, needsSync(m.GetType()), t.scratch)
 	}
 }

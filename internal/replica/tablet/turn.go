@@ -11,6 +11,8 @@ import (
 // Outbox sends the raft messages of a turn. A late message makes a promise and must be sent only after the fsync.
 type Outbox interface {
 	Raft(to ident.NodeID, tablet uint32, late bool, encoded []byte)
+	// LongAppendWaits reports whether the last long append of a tablet for a node has yet to be written to the connection.
+	LongAppendWaits(to ident.NodeID, tablet uint32) bool
 }
 
 // Turn is the common work of all groups of a node in one round of its worker:

@@ -85,3 +85,5 @@ func (discarding) Apply(*kv.Write, bool) (kv.Pending, error) { return nil, nil }
 type nowhere struct{}
 
 func (nowhere) Raft(ident.NodeID, uint32, bool, []byte) {}
+
+func (nowhere) LongAppendWaits(ident.NodeID, uint32) bool { return false }

@@ -614,3 +614,5 @@ func words(args ...string) request.Command {
 	}
 	return request.NewCommand(c...)
 }
+
+func (*nodeOutbox) LongAppendWaits(ident.NodeID, uint32) bool { return false }

@@ -296,8 +296,8 @@ func (b *batch) tick() {
 		if c.node.Now < k.sent+k.limit {
 			continue
 		}
-		if leader, _ := c.node.Router.Leader(k.tablet); c.node.Links.To(leader).Occupied {
-			k.sent = c.node.Now // the request or its answer is a long message, or waits for one
+		if leader, _ := c.node.Router.Leader(k.tablet); c.node.Links.To(leader).Occupied && c.silence.mayExtend(k) {
+			k.extend(c.node.Now) // the request or its answer may be a long message, or wait for one
 		} else {
 			c.silence.note(k.tablet)
 			silent = true

@@ -17,6 +17,7 @@ type call struct {
 	at          int              // its index among the calls that a batch waits for
 	sent        time.Duration
 	limit       time.Duration // the tablet is silent if it has not answered so long after sent
+	extended    time.Duration // how far sent was moved, because the link was occupied
 
 	outcome request.Outcome
 	replies [][]byte
@@ -83,6 +84,8 @@ const (
 	slowBytes = 4 << 20
 	// maxPatience is how often the limit doubles while no batch is committed.
 	maxPatience = 3
+	// maxExtension bounds the further wait for a tablet whose link is occupied, because all batches wait meanwhile. It doubles like the limit.
+	maxExtension = 2 * time.Second
 )
 
 // silence knows the tablets that do not answer.
@@ -97,6 +100,12 @@ type silence struct {
 func (s *silence) limit(distances *links.Table, bytes int) time.Duration {
 	return distances.Wait(min(max(10*s.usual, leastSilence), mostSilence), callTrips)<<s.patience + time.Duration(bytes)*time.Second/slowBytes
 }
+
+// mayExtend reports whether a call may wait for its limit once more.
+func (s *silence) mayExtend(k *call) bool { return k.extended < maxExtension<<s.patience }
+
+// extend begins the wait for a call anew.
+func (k *call) extend(now time.Duration) { k.sent, k.extended = now, k.extended+now-k.sent }
 
 // heard notes a tablet's answer.
 func (s *silence) heard(k *call, now time.Duration) {

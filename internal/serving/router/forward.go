@@ -120,12 +120,13 @@ func (r *Router) returnResponse(from ident.NodeID, m *wire.Response) bool {
 	return true
 }
 
-// tickForwarded drops forwarded requests after attemptTimeout, when the asking node tries another way.
+// tickForwarded drops forwarded requests after attemptTimeout, when the asking node tries another way. An occupied link
+// adds at most the timeout of a request.
 func (r *Router) tickForwarded() {
 	f := &r.forwarded
 	for len(f.order) > 0 {
 		first := f.order[0]
-		if f.isPending(first) && (r.now <= first.until || r.cfg.Links.To(first.to).Occupied) {
+		if f.isPending(first) && (r.now <= first.until || r.now <= first.until+r.cfg.Timeout && r.cfg.Links.To(first.to).Occupied) {
 			return
 		}
 		delete(f.pending, first.id)

@@ -174,13 +174,25 @@ func (r *Router) send(q *pendingRequest, to ident.NodeID) {
 	})
 }
 
-// attemptTimeout returns how long another node may take to answer a request of a size. A write crosses two links.
+// attemptTimeout returns how long another node may take to answer a request of a size. A write crosses two links, which are
+// taken for slow if any node is far. Between near nodes, only an occupied link prolongs an attempt.
 func (r *Router) attemptTimeout(coordinated bool, bytes int) time.Duration {
 	trips := attemptTrips
 	if coordinated {
 		trips = coordinatedTrips
 	}
+	if r.cfg.Links.Longest() < links.Far {
+		bytes = 0
+	}
 	return r.cfg.Links.Wait(attemptTimeout, trips) + 2*links.Crossing(bytes)
+}
+
+// mayBeCrossing reports whether a request or its answer may be the long message that occupies the link to the asked node. The answer
+// may have any size, so only the deadline or another leader ends that wait.
+func (r *Router) mayBeCrossing(q *pendingRequest) bool {
+	leader, _ := r.Leader(q.route.tablet)
+	replaced := !q.forward && !q.quorum && !leader.IsZero() && leader != q.asked
+	return !replaced && r.cfg.Links.To(q.asked).Occupied
 }
 
 // requestID identifies a write by its node, process and sequence number, so that the tablet executes it only once.

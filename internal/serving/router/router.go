@@ -200,7 +200,7 @@ func (r *Router) Tick() {
 		for w, ok := t.attempts.due(r.now); ok; w, ok = t.attempts.due(r.now) {
 			switch q := w.request; {
 			case q.state != remote || q.attempt != w.attempt:
-			case r.cfg.Links.To(q.asked).Occupied: // the request or its answer may be that long message
+			case r.mayBeCrossing(q):
 				w.at = r.now + r.attemptTimeout(q.req.Coordinated, 0)
 				t.attempts.push(w)
 			default:
