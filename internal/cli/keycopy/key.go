@@ -31,6 +31,7 @@ type Key struct {
 	Rounded string
 
 	partial bool // a Reader has more elements of this key
+	emptied bool // the latest elements that a Reader has found were all gone when it asked for their expiries
 }
 
 // Type is the type of a value, as TYPE returns it.

@@ -43,3 +43,31 @@ func TestNoPropertyIsDroppedInSilence(t *testing.T) {
 		}
 	}
 }
+
+// A key that is replaced between its elements and their expiries exists all the time, so the copy must have it.
+func TestAReplacedKeyIsReadAgain(t *testing.T) {
+	eternal, gone, wrong := []any{int64(-1)}, []any{int64(-2)}, errors.New("WRONGTYPE Operation against a key holding the wrong kind of value")
+	page := func(elements ...any) any { return []any{"0", elements} }
+	for want, answers := range map[string]script{
+		"[new]": {
+			"TYPE k": {"set"}, "SSCAN k 0 COUNT 1000": {page("old"), page("new")},
+			"SPEXPIRETIME k MEMBERS 1 old": {gone}, "SPEXPIRETIME k MEMBERS 1 new": {eternal},
+		},
+		"[text]": {"TYPE k": {"set", "string"}, "SSCAN k 0 COUNT 1000": {page("old")}, "SPEXPIRETIME k MEMBERS 1 old": {wrong}, "GET k": {"text"}},
+		"[new 2]": {
+			"TYPE k": {"hash"}, "HSCAN k 0 COUNT 1000": {page("old", "1"), page("new", "2")},
+			"HPEXPIRETIME k FIELDS 1 old": {gone}, "HPEXPIRETIME k FIELDS 1 new": {eternal},
+		},
+		"": {"TYPE k": {"set", "none"}, "SSCAN k 0 COUNT 1000": {page("old")}, "SPEXPIRETIME k MEMBERS 1 old": {gone}},
+	} {
+		answers["PEXPIRETIME k"], answers["SPEXPIRETIME k MEMBERS 1 m"] = eternal, []any{gone}
+		got, r := "", Reader{Ask: answers.ask, Properties: &Properties{}}
+		err := r.readAll(t.Context(), []string{"k"}, func(k *Key) error {
+			got += fmt.Sprint(k.Elements)
+			return nil
+		})
+		if got != want || err != nil {
+			t.Errorf("%q, %v; want %q", got, err, want)
+		}
+	}
+}

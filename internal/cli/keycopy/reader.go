@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 )
 
 // These constants bound one request of a Reader.
@@ -87,14 +88,14 @@ type found struct {
 	plain  bool     // see streamReader
 }
 
-// maxAttempts bounds how often a key is read if its type changes meanwhile.
+// maxAttempts bounds how often a key is read if it is replaced meanwhile.
 const maxAttempts = 10
 
 // readAll reads the keys with these names. Keys that no longer exist are left out.
 func (r *Reader) readAll(ctx context.Context, names []string, yield func(*Key) error) error {
 	for attempt := 0; len(names) > 0; attempt++ {
 		if attempt == maxAttempts {
-			return fmt.Errorf("key %q changes its type again and again", names[0])
+			return fmt.Errorf("key %q changes its type or all its elements again and again", names[0])
 		}
 		all, err := r.describe(ctx, names)
 		if err != nil {
@@ -195,7 +196,7 @@ func (r *Reader) describe(ctx context.Context, names []string) (all []found, err
 	return all, nil
 }
 
-// readBatch reads keys and calls yield for them. It returns the names of the keys that have another type by then.
+// readBatch reads keys and calls yield for them. It returns the names of the keys that must be read again.
 func (r *Reader) readBatch(ctx context.Context, batch []found, yield func(*Key) error) (changed []string, err error) {
 	commands := make([][]any, len(batch))
 	for i := range batch {
@@ -236,7 +237,8 @@ func (r *Reader) readBatch(ctx context.Context, batch []found, yield func(*Key) 
 	return changed, nil
 }
 
-// finish calls yield for a key, and reads and yields its other parts. changed is true if the key gets another type meanwhile.
+// finish calls yield for a key, and reads and yields its other parts. changed is true if the key gets another type meanwhile, or
+// if its last elements are all gone: it may have been replaced.
 func (r *Reader) finish(ctx context.Context, f *found, yield func(*Key) error) (changed bool, err error) {
 	if f.key.Type.hasBuild() && f.bytes > batchBytes {
 		return r.readBuild(ctx, f, yield)
@@ -252,7 +254,7 @@ func (r *Reader) finish(ctx context.Context, f *found, yield func(*Key) error) (
 			}
 		}
 		if f.cursor == "0" {
-			return false, nil
+			return f.key.emptied, nil
 		}
 		f.key.More = f.key.More || len(f.key.Elements) > 0
 		f.count = f.nextCount()
@@ -357,7 +359,13 @@ func (r *Reader) readElementExpiries(ctx context.Context, keys []*Key) error {
 	if err := r.readFieldExpiries(ctx, of[Hash]); err != nil {
 		return err
 	}
-	return r.findMemberExpiries(ctx, of[Set])
+	if err := r.findMemberExpiries(ctx, of[Set]); err != nil {
+		return err
+	}
+	for _, k := range slices.Concat(of[Hash], of[Set]) {
+		k.emptied = len(k.Elements) == 0
+	}
+	return nil
 }
 
 // readFieldExpiries asks for the expiries of the fields of hashes.
