@@ -33,6 +33,11 @@ func TestTwoStuckReplicasWait(t *testing.T) {
 	if l.Core().Replica(tab) != g || f.Core().Replica(tab) != h || !g.Stuck() || !h.Stuck() {
 		t.Fatal("a replica was repaired: the test proves nothing")
 	}
+	for _, n := range []*sim.Machine{l, f} {
+		if got := n.Core().StatusInfo().Tablets.Unavailable; got != 1 {
+			t.Errorf("the status of %s counts %d unavailable tablets", n.Name(), got)
+		}
+	}
 	term := g.Term()
 	w.run(30 * time.Second)
 	if n := g.Term() - term; n > 10 {

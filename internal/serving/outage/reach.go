@@ -67,7 +67,8 @@ func (c *Advice) reachesTablet(t uint32, placed *placement.Map) bool {
 
 // Leaderless returns the number of tablets without a leader that answers. leads is the number of tablets that the members report to lead.
 // A tablet surely counts if its replica here knows no leader, or leads without a majority. A tablet is in doubt if this node has no
-// replica of it, or reaches no majority. Those in doubt count as far as the members report too few leaders.
+// replica of it, reaches no majority, or is stuck on damage, as the leader may be too. Those in doubt count as far as the members report
+// too few leaders.
 func (c *Advice) Leaderless(leads int) int {
 	all, without, inDoubt := c.tablets(), 0, 0
 	for _, t := range all {
@@ -79,7 +80,7 @@ func (c *Advice) Leaderless(leads int) int {
 		switch _, known := g.Leader(); {
 		case !known, g.Serving() && !c.Node.Answers(g):
 			without++
-		case !c.Node.HasMajority(g):
+		case !c.Node.HasMajority(g), g.Stuck():
 			inDoubt++
 		}
 	}
