@@ -78,8 +78,8 @@ func (c *session) configSet(args [][]byte, out []byte) []byte {
 		case twice:
 			return fail(args[i], "duplicate parameter")
 		case tuning.Knows(name):
-			if (!known || value != present) && !tuning.Accepts(name, value, scriptLimit) {
-				return fail(args[i], "this setting has no effect in Quord, and the value promises more than Quord keeps")
+			if why := tuning.Refusal(name, value, scriptLimit); why != "" && (!known || value != present) {
+				return fail(args[i], why)
 			}
 		case !known:
 			return resp.AppendError(out, fmt.Sprintf("ERR Unknown option or number of arguments for CONFIG SET - '%.128s'", args[i]))

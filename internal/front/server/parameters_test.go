@@ -236,3 +236,16 @@ func TestTuningSettingsAreAccepted(t *testing.T) {
 	}
 	c.want(`["timeout" "0"]`, "CONFIG", "GET", "timeout")
 }
+
+// A mistyped value is an error, as in Redis.
+func TestTuningSettingsHaveKinds(t *testing.T) {
+	c := newTestServer(t, Config{}, newFakeNode(t, 1)).dial()
+	for name, value := range map[string]string{
+		"hz": "10", "appendonly": "YES", "appendfsync": "no", "save": "", "repl-backlog-size": "64MB", "list-max-listpack-size": "-2",
+		"lazyfree-lazy-expire": "no", "sanitize-dump-payload": "clients",
+	} {
+		c.want(`"OK"`, "CONFIG", "SET", name, value)
+		c.wantPrefix("(error) ERR CONFIG SET failed (possibly related to argument '"+name+"') - argument must be", "CONFIG", "SET", name, "banana")
+	}
+	c.want(`"OK"`, "CONFIG", "SET", "masterauth", "banana", "save", "900 1 300 10")
+}

@@ -1,7 +1,7 @@
 // Package tuning knows the settings of Redis and Valkey that have no effect in Quord.
 //
 // A redis.conf may have any of them, because the log names them for the operator. A program that sends CONFIG SET reads no log, and takes
-// OK as a promise. So Accepts takes only the values that promise no more than Quord keeps.
+// OK as a promise. So Refusal passes only the values that promise no more than Quord keeps.
 //
 // The package is pure.
 package tuning
@@ -16,22 +16,28 @@ import (
 // Knows reports whether a setting has no effect. appendonly is none of the Names, because in a redis.conf it chooses the files to import.
 func Knows(name string) bool { return name == "appendonly" || slices.Contains(Names, name) }
 
-// Accepts reports whether Quord keeps all that a value of a known setting promises. A script may run for scriptLimit milliseconds.
-func Accepts(name, value string, scriptLimit int) bool {
+// Refusal returns why a known setting cannot have a value, or "". A script may run for scriptLimit milliseconds.
+func Refusal(name, value string, scriptLimit int) string {
+	const tooMuch = "this setting has no effect in Quord, and the value promises more than Quord keeps"
 	most, bounded := bounds[name]
 	if name == "lua-time-limit" || name == "busy-reply-threshold" {
 		most, bounded = scriptLimit, true
 	}
 	if bounded {
-		n, err := strconv.Atoi(value)
-		return err == nil && n >= 0 && n <= most
+		if n, err := strconv.Atoi(value); err != nil || n < 0 || n > most {
+			return tooMuch
+		}
+		return ""
 	}
 	for _, p := range promises {
 		if p.names.MatchString(name) {
-			return slices.Contains(p.kept, strings.ToLower(value))
+			if !slices.Contains(p.kept, strings.ToLower(value)) {
+				return tooMuch
+			}
+			return ""
 		}
 	}
-	return true
+	return wrongKind(name, strings.ToLower(value))
 }
 
 // bounds has the settings whose numbers promise to remember something, with the most that Quord remembers.
