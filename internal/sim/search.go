@@ -23,6 +23,8 @@ type Search struct {
 	Begun, Took time.Duration
 	// Steps counts how often the search has sent requests or paused.
 	Steps int
+	// GaveWay counts how often the search has offered its memory to others.
+	GaveWay int
 
 	p    *Process
 	host *host
@@ -43,6 +45,7 @@ func (m *Machine) search(room int, then func(*Search), args []string) *Search {
 	search := gather.Search{
 		Known: &p.indexes, Args: toBytes(args), Ticket: fmt.Sprint(w.tickets), Room: room,
 		Reserve: func(int) error { return nil }, Allow: func(*schema.Index) error { return nil },
+		GiveWay: func() error { s.GaveWay++; return nil },
 	}
 	s.host = m.execute(func(c *fanout.Client) {
 		if err := search.Run(c.Host); err != nil {

@@ -1,6 +1,8 @@
 package server
 
 import (
+	"cmp"
+
 	"github.com/quorddb/quord/internal/redis/acl"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -50,7 +52,9 @@ func dropIndex(c *session, args [][]byte, out []byte) []byte {
 	if c.transaction.executing && c.srv.holds(c.srv.pause.Load(), command.Lookup(args[0]), args) && !c.waitForPause(command.Lookup(args[0]), args) {
 		return resp.AppendError(out, c.giveUp()) // EXEC waits for a pause only if it sends a write to the tablets
 	}
-	reply, err := definitions.DropWithDocuments(c.besideLoop(), ownArgs(args), func(x *schema.Index) error { return checkPrefixes(c, args, x, acl.Write) })
+	reply, err := definitions.DropWithDocuments(c.besideLoop(), ownArgs(args), func(x *schema.Index) error {
+		return cmp.Or(checkPrefixes(c, args, x, acl.Read), checkPrefixes(c, args, x, acl.Write))
+	})
 	if err != nil {
 		return appendSearchError(c, args, err, out)
 	}

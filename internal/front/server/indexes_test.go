@@ -2,9 +2,11 @@ package server
 
 import (
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/front/budget"
 	"github.com/quorddb/quord/internal/redis/request"
 )
 
@@ -49,5 +51,34 @@ func TestSearchNamesTheRaise(t *testing.T) {
 	defer node.mu.Unlock()
 	if len(node.seen) > 0 {
 		t.Errorf("the tablets have executed %s", node.seen)
+	}
+}
+
+// A user who may not drop an index must not get around that with DD.
+func TestDroppingDocumentsNeedsTheRightToRead(t *testing.T) {
+	c := newTestServer(t, Config{}, newFakeNode(t, 1)).dial()
+	c.want(`"OK"`, strings.Fields("FT.CREATE i PREFIX 1 a: SCHEMA n NUMERIC")...)
+	c.want(`"OK"`, strings.Fields("ACL SETUSER writer on >secret +@all %W~*")...)
+	c.want(`"OK"`, "AUTH", "writer", "secret")
+	c.want("(error) NOPERM User writer has no permissions to access the 'a:*' key", "FT.DROPINDEX", "i", "DD")
+}
+
+// Large queries must not hold up an ordinary search for a vector, however many tablets there are.
+func TestSmallQueriesNeedNoAdmission(t *testing.T) {
+	s := newTestServer(t, Config{}, newFakeNode(t, 16))
+	c, others := s.dial(), &budget.Claim{Transferred: new(atomic.Int64)}
+	s.queries.Force(others, s.queries.Limit())
+	search := func(vectorBytes int) {
+		t.Helper()
+		reply := c.do("FT.SEARCH", "none", "*=>[KNN 3 @v $v]", "PARAMS", "2", "v", strings.Repeat("x", vectorBytes))
+		if strings.Contains(reply, "no memory") {
+			t.Errorf("a vector of %d bytes: %s", vectorBytes, reply)
+		}
+	}
+	search(6144)
+	s.queries.Give(others, s.queries.Limit())
+	search(smallQuery)
+	if used, _ := s.queries.Usage(); used != 0 {
+		t.Errorf("%d bytes were never given back", used)
 	}
 }

@@ -11,17 +11,22 @@ import (
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/redis/search/ft"
 	"github.com/quorddb/quord/internal/redis/search/schema"
 	"github.com/quorddb/quord/internal/serving/gather"
 )
 
 // search implements FT.SEARCH, FT.AGGREGATE and FT.INFO. Package gather executes them.
 func search(c *session, args [][]byte, out []byte) []byte {
-	done, err := admitSearch(c, args)
-	if err != nil {
-		return resp.AppendError(out, err.Error())
+	var giveWay func() error
+	if ft.CallBytes(args) > smallQuery {
+		share := newQueryShare(c, args)
+		if err := share.takeTurn(); err != nil {
+			return resp.AppendError(out, err.Error())
+		}
+		defer share.release()
+		giveWay = share.takeTurn
 	}
-	defer done()
 	reserved := int64(0)
 	defer func() { c.srv.replies.Give(&c.sending, reserved) }()
 	s := gather.Search{
@@ -32,6 +37,7 @@ func search(c *session, args [][]byte, out []byte) []byte {
 			reserved += granted
 			return err
 		},
+		GiveWay: giveWay,
 	}
 	if err := s.Run(&c.host); err != nil {
 		return appendSearchError(c, args, err, out)
@@ -44,35 +50,54 @@ func search(c *session, args [][]byte, out []byte) []byte {
 		return s.Result.Append(out, c.proto == 3)
 	}
 	owner := cursors.Owner{Name: c.rights.name(), Allowed: keepsRights(c, args[0], s.Call.Index())}
-	out, err = c.srv.cursors.Open(out, c.proto == 3, owner, s.Result, rows, idle)
+	out, err := c.srv.cursors.Open(out, c.proto == 3, owner, s.Result, rows, idle)
 	if err != nil {
 		return resp.AppendError(out, err.Error())
 	}
 	return out
 }
 
-// smallSearch is the memory up to which a search needs no admission.
-const smallSearch = 256 << 10
+// smallQuery is the size of a parsed query up to which a search needs no admission. It leaves room for a vector of 30 kB.
+const smallQuery = 128 << 10
 
-// admitSearch reserves the memory of a large query, and may wait for it. The caller calls done at the end of the search. Queries have a
-// budget of their own, so that waiting ones hold up no replies.
-func admitSearch(c *session, args [][]byte) (done func(), err error) {
+// queryShare is the memory of a large query. Queries have a budget of their own, so that waiting ones hold up no replies.
+type queryShare struct {
+	c     *session
+	claim budget.Claim
+	bytes int64
+	held  bool
+}
+
+func newQueryShare(c *session, args [][]byte) *queryShare {
 	tablets := 1
 	if slots := c.srv.backend.Slots(); slots != nil {
 		tablets = slots.Len()
 	}
-	n, queries := int64(gather.Memory(args, tablets)), c.srv.queries
-	if n <= smallSearch {
-		return func() {}, nil
+	return &queryShare{
+		c: c, bytes: int64(gather.Memory(args, tablets)),
+		claim: budget.Claim{From: c.sending.From, Gone: c.sending.Gone, Transferred: c.sending.Transferred},
 	}
-	claim := &budget.Claim{From: c.sending.From, Gone: c.sending.Gone, Transferred: c.sending.Transferred}
-	if !queries.Take(claim, n) {
-		c.task.Leave()
-		if _, ok := queries.Wait(claim, n, budget.Wanted{}, c.srv.stopping.Done()); !ok {
-			return nil, fmt.Errorf("TRYAGAIN no memory for a query of %d bytes: others take up the %d bytes that there are for large queries", n, queries.Limit())
-		}
+}
+
+// takeTurn reserves the memory, and may wait for it. If the share is held already, the queries that wait get it first.
+func (q *queryShare) takeTurn() error {
+	q.release()
+	queries := q.c.srv.queries
+	if q.held = queries.Take(&q.claim, q.bytes); q.held {
+		return nil
 	}
-	return func() { queries.Give(claim, n) }, nil
+	q.c.task.Leave()
+	if _, q.held = queries.Wait(&q.claim, q.bytes, budget.Wanted{}, q.c.srv.stopping.Done()); !q.held {
+		return fmt.Errorf("TRYAGAIN no memory for a query of %d bytes: others take up the %d bytes that there are for large queries", q.bytes, queries.Limit())
+	}
+	return nil
+}
+
+func (q *queryShare) release() {
+	if q.held {
+		q.c.srv.queries.Give(&q.claim, q.bytes)
+		q.held = false
+	}
 }
 
 // ownArgs copies the arguments of a command. The node may read a failed request after the session has reused its buffer.

@@ -98,11 +98,29 @@ func (a *attempt) askOpen(all, open []*asked, q exchange.Question) (bodies [][]b
 		if err := a.checkTime("an index is being built, without progress"); err != nil {
 			return nil, err
 		}
+		if slices.ContainsFunc(open, func(t *asked) bool { return t.answer.Status == exchange.Building }) {
+			if err := a.giveWay(); err != nil {
+				return nil, err
+			}
+		}
 	}
 	for _, t := range all {
 		bodies = append(bodies, t.answer.Body)
 	}
 	return bodies, nil
+}
+
+// giveWay calls GiveWay. The parsed command is part of the search's Memory, so it is dropped meanwhile.
+func (a *attempt) giveWay() error {
+	if a.GiveWay == nil || a.Call == nil {
+		return nil
+	}
+	a.command, a.Call = nil, nil
+	if err := a.GiveWay(); err != nil {
+		return err
+	}
+	_, err := a.prepare()
+	return err
 }
 
 // askSome asks some tablets once.

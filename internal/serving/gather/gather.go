@@ -72,6 +72,9 @@ type Search struct {
 	// from either ends the search.
 	Reserve func(bytes int) error
 	Allow   func(*schema.Index) error
+	// GiveWay, if not nil, lets other searches have this one's Memory first. It is called before a leader that builds the index is asked
+	// again. An error ends the search.
+	GiveWay func() error
 
 	// Run sets Call and Result, unless it fails.
 	Call   *ft.Call
