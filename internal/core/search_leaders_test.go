@@ -1,7 +1,9 @@
 package core_test
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -23,4 +25,38 @@ func TestAMovedReplicaLeadsOnlyWithItsShards(t *testing.T) {
 	other := w.nodes[1-slices.Index(w.nodes, leader)]
 	leader.Leave(func(error) {})
 	w.searchesPromptly(other, documents, func() bool { return w.Leader(0) == other })
+}
+
+// An upgrade that outruns the builds would leave only nodes at which searches wait.
+func TestNoNodeIsExpendableWhileAnotherBuilds(t *testing.T) {
+	w, _ := newSlowlyIndexed(t, 11, 3, 3)
+	_, others := w.nodesOf(0)
+	returned, next := others[0], others[1]
+	returned.Kill()
+	w.run(5 * time.Second)
+	returned.Start()
+	w.until(time.Minute, "the build", func() bool { return returned.Core() != nil && isBuilding(returned) })
+	w.run(3 * time.Second)
+	if err := w.expendable(next); err == nil || !strings.Contains(err.Error(), "building its search indexes") {
+		t.Errorf("during the build: %v", err)
+	}
+	w.until(time.Minute, "the end of the build", func() bool { return !isBuilding(returned) })
+	w.run(5 * time.Second)
+	if err := w.expendable(next); err != nil {
+		t.Errorf("after the build: %v", err)
+	}
+}
+
+// A search that waits for a build must not keep its memory from the searches of other indexes.
+func TestASearchGivesWayDuringABuild(t *testing.T) {
+	w, documents := newSlowlyIndexed(t, 14, 1, 1)
+	n := w.nodes[0]
+	w.define(n, "FT.ALTER all SCHEMA ADD new TEXT")
+	for _, waits := range []bool{true, false} {
+		s := n.Search("FT.SEARCH", "all", "@new:x", "LIMIT", "0", "0")
+		w.want("a search", w.result(s), fmt.Sprintf("*1\r\n:%d\r\n", documents))
+		if s.GaveWay > 0 != waits {
+			t.Errorf("a search of %v has given way %d times", s.Took, s.GaveWay)
+		}
+	}
 }

@@ -67,6 +67,12 @@ func (c *Core) Expendable(done func(caveat string, err error)) {
 				return
 			}
 		}
+		for _, id := range c.members.Others() {
+			if c.census.Builds(id) { // otherwise an upgrade could leave only nodes without shards
+				done("", fmt.Errorf("%s is still building its search indexes", c.advice.Describe(id)))
+				return
+			}
+		}
 		caveat := policies.NeedingAll(min(c.Replicas(), len(c.members.Members())))
 		if caveat != "" {
 			caveat += " need all replicas, and answer NOQUORUM in this node's tablets until it is back"
