@@ -196,7 +196,11 @@ func (l *loader) complete(environ []string) (err error) {
 // enter rewrites the paths for a process that changes to the directory, as Redis always does.
 func (l *loader) enter(dir string) (err error) {
 	l.WorkDir, l.Node.Dir, l.Node.UnixSocket = dir, dir, l.socket
-	for _, path := range []*string{&l.LogFile, &l.PIDFile} {
+	paths := []*string{&l.LogFile, &l.PIDFile, &l.Node.TLSCert, &l.Node.TLSKey}
+	if l.Node.Audit != "-" {
+		paths = append(paths, &l.Node.Audit)
+	}
+	for _, path := range paths {
 		if *path != "" && err == nil {
 			*path, err = filepath.Abs(*path)
 		}

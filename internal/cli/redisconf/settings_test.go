@@ -131,3 +131,19 @@ func FuzzLoad(f *testing.F) {
 		}
 	})
 }
+
+// A socket in a long path makes the process change its directory. Relative paths must still name the same files.
+func TestPathsSurviveTheChangeOfDirectory(t *testing.T) {
+	inDir(t)
+	here, _ := os.Getwd()
+	for audit, want := range map[string]string{"audit": filepath.Join(here, "audit"), "-": "-"} {
+		s, err := Load([]string{"--dir", strings.Repeat("d", 120), "--unixsocket", "s"}, "",
+			[]string{"QUORD_TLS_CERT=cert", "QUORD_TLS_KEY=key", "QUORD_AUDIT=" + audit})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if n := s.Node; n.TLSCert != filepath.Join(here, "cert") || n.TLSKey != filepath.Join(here, "key") || n.Audit != want {
+			t.Errorf("in %q: certificate %q, key %q, audit log %q", s.WorkDir, n.TLSCert, n.TLSKey, n.Audit)
+		}
+	}
+}
