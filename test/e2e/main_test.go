@@ -24,6 +24,9 @@ const replaceAfter = 5 * time.Second
 
 var jobRoundTrip = flag.Duration("round-trip", 0, "the round trip between the nodes of the main job")
 
+// jobClients returns how many clients store or read the files. Each waits for one reply after the other, so far nodes need more.
+func jobClients() int { return 8 + int(*jobRoundTrip/time.Millisecond)*2 }
+
 // job is the state of the main job: a cluster, the files, and the clients that run all the time.
 type job struct {
 	*testing.T
@@ -142,7 +145,7 @@ func (j *job) start(run func(context.Context) error) (stop func()) {
 // loadAndKill stores the files through one node, and kills another one when half of them are acknowledged.
 func (j *job) loadAndKill(through, victim *cluster.Node) {
 	begun, half := time.Now(), j.files.Len()/2
-	err := j.files.Load(within(j.T, 3*time.Minute, "storing the files"), through.Addr, 8, func(n int) {
+	err := j.files.Load(within(j.T, 3*time.Minute, "storing the files"), through.Addr, jobClients(), func(n int) {
 		if n == half {
 			if err := victim.Kill(); err != nil {
 				j.Error(err)
@@ -166,7 +169,7 @@ func (j *job) verifyEverywhere() {
 	var names []string
 	begun := time.Now()
 	for _, n := range j.c.Running() {
-		if err := j.files.Verify(within(j.T, 2*time.Minute, "reading the files back"), n.Addr, 8); err != nil {
+		if err := j.files.Verify(within(j.T, 2*time.Minute, "reading the files back"), n.Addr, jobClients()); err != nil {
 			j.Fatalf("%v\n%s", err, tails(j.c))
 		}
 		names = append(names, n.Name)

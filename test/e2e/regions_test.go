@@ -22,7 +22,7 @@ func TestThreeRegions(t *testing.T) {
 	installPrograms(within(t, 3*time.Minute, "installing the programs"), t)
 	regions := []string{"west", "west", "east", "east", "overseas"}
 	roundTrips := map[[2]string]time.Duration{
-		{"west", "east"}: 30 * time.Millisecond, {"west", "overseas"}: 150 * time.Millisecond, {"east", "overseas"}: 120 * time.Millisecond,
+		{"west", "east"}: 20 * time.Millisecond, {"west", "overseas"}: 160 * time.Millisecond, {"east", "overseas"}: 150 * time.Millisecond,
 	}
 	c := idleCluster(t, cluster.Config{Nodes: len(regions), Tablets: 16, Paths: func(a, b int) links.Link {
 		roundTrip, far := roundTrips[[2]string{regions[a], regions[b]}]
@@ -79,12 +79,12 @@ func TestThreeRegions(t *testing.T) {
 
 	c.Network.Isolate()
 	back := time.Now()
+	must(t, c.AwaitLeaderZones(ctx, east))
+	j.say("the west leads again after %s", took(back))
 	for lines.Scan() {
 		j.say("BullMQ: %s", lines.Text())
 	}
 	must(t, cmd.Wait())
-	must(t, c.AwaitLeaderZones(ctx, east))
-	j.say("the west leads again after %s", took(back))
 	stopCounting()
 	for _, n := range c.Nodes {
 		must(t, j.counters.Verify(ctx, n.Addr))

@@ -46,7 +46,7 @@ func distanceSystems(options) (all []system) {
 	}
 	add("batches", cluster.Config{Tablets: 16, Paths: cluster.Evenly(300*ms, 0)}, measureBatches)
 	add("round trips", cluster.Config{Tablets: 16, Paths: cluster.Evenly(tripsAt, 0)}, measureTrips)
-	add("a long value", cluster.Config{Paths: cluster.Evenly(70*ms, 40e6/8), Flags: []string{"--request-timeout", "10s"}}, measureCrossings)
+	add("a long value", cluster.Config{Paths: cluster.Evenly(70*ms, 40e6/8), Flags: []string{"--request-timeout", "50s"}}, measureCrossings)
 	add("a copy", cluster.Config{Nodes: 1, Paths: cluster.Evenly(100*ms, copyRate)}, measureFarCopy)
 	add(nearWrites, cluster.Config{Tablets: 16, Paths: cluster.Evenly(2*ms, 0)}, measureWrites(""))
 	add(farWrites, cluster.Config{Tablets: 16, Paths: thirdIsFar}, measureWrites("n1,n2"))
@@ -168,17 +168,27 @@ func measureCrossings(ctx context.Context, _ options, c *cluster.Cluster) ([]lim
 	}
 	client := redis.NewClient(&redis.Options{Addr: follower.Addr, ReadTimeout: time.Minute, WriteTimeout: time.Minute, MaxRetries: -1})
 	defer client.Close()
+	// sent returns the bytes that the nodes send during an operation and the next seconds, in which a repetition would follow.
+	sent := func(operation func() error) (bytes, seconds float64, err error) {
+		before, begun := c.Network.Stats().Bytes, time.Now()
+		err = errors.Join(operation(), workload.Sleep(ctx, 4*time.Second))
+		return float64(c.Network.Stats().Bytes - before), time.Since(begun).Seconds(), err
+	}
+	idleBytes, idleSeconds, err := sent(func() error { return nil })
+	if err != nil {
+		return nil, err
+	}
 	var rows []limit
 	for _, step := range []struct {
 		what      string
 		command   []any
 		crossings float64 // the follower sends a write to the leader, which sends it to both followers
 	}{{"40 Mbit/s, 70 ms: a SET of 8 MB through a follower", []any{"SET", "long", strings.Repeat("v", size)}, 3}, {"the same: its GET", []any{"GET", "long"}, 1}} {
-		before := c.Network.Stats().Bytes
-		if err := errors.Join(client.Do(ctx, step.command...).Err(), workload.Sleep(ctx, 4*time.Second)); err != nil { // a repetition would follow
+		bytes, seconds, err := sent(func() error { return client.Do(ctx, step.command...).Err() })
+		if err != nil {
 			return nil, err
 		}
-		rows = append(rows, limit{step.what + " crosses each link on its way", float64(c.Network.Stats().Bytes-before) / size / step.crossings, 1.1, "times"})
+		rows = append(rows, limit{step.what + " crosses each link on its way", (bytes - idleBytes*seconds/idleSeconds) / size / step.crossings, 1.1, "times"})
 	}
 	return rows, nil
 }

@@ -143,8 +143,8 @@ func browseData(b *browser) {
 
 func browseMachines(b *browser, dead *cluster.Node) {
 	b.open("machines")
-	b.sees("#usage-of-nodes", `up\s+[\d.]+ [KM]iB stored\s+[\d.]+ \w+ free of .*\s+[\d.]+ MiB\s+with .*\s+\d+ %\s+of \d+ %\s+\d+\s+of [\d,]+\s+[\d.]+ (s|min)`)
-	b.sees("#usage-of-nodes", regexp.QuoteMeta(dead.Addr)+`\s+north\s+down\s+No figures: it is down`)
+	b.sees("#usage-of-nodes", `up\s+[\d.]+( to [\d.]+)? ms\s+[\d.]+ [KM]iB stored\s+[\d.]+ \w+ free of .*\s+[\d.]+ MiB\s+with .*\s+\d+ %\s+of \d+ %\s+\d+\s+of [\d,]+\s+[\d.]+ (s|min)`)
+	b.sees("#usage-of-nodes", regexp.QuoteMeta(dead.Addr)+`\s+north\s+down\s+–\s+No figures: it is down`)
 	b.press(`#tablet-order [data-id=slots]`, "\r")
 	b.sees("#tablets tbody", `^\s*0–\d+\s+[\d.]+ (Ki)?B`)
 	b.inEveryLook("nodes")
