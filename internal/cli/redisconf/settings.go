@@ -200,6 +200,9 @@ func (l *loader) enter(dir string) (err error) {
 	if l.Node.Audit != "-" {
 		paths = append(paths, &l.Node.Audit)
 	}
+	if to := l.Node.BackupTo; to != "-" && !strings.Contains(to, "://") {
+		paths = append(paths, &l.Node.BackupTo)
+	}
 	for _, path := range paths {
 		if *path != "" && err == nil {
 			*path, err = filepath.Abs(*path)

@@ -136,14 +136,14 @@ func FuzzLoad(f *testing.F) {
 func TestPathsSurviveTheChangeOfDirectory(t *testing.T) {
 	inDir(t)
 	here, _ := os.Getwd()
-	for audit, want := range map[string]string{"audit": filepath.Join(here, "audit"), "-": "-"} {
+	for _, c := range []struct{ audit, backups, base string }{{"audit", "backups", here + "/"}, {"-", "s3://bucket/prefix", ""}} {
 		s, err := Load([]string{"--dir", strings.Repeat("d", 120), "--unixsocket", "s"}, "",
-			[]string{"QUORD_TLS_CERT=cert", "QUORD_TLS_KEY=key", "QUORD_AUDIT=" + audit})
+			[]string{"QUORD_TLS_CERT=cert", "QUORD_TLS_KEY=key", "QUORD_AUDIT=" + c.audit, "QUORD_BACKUP_TO=" + c.backups})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if n := s.Node; n.TLSCert != filepath.Join(here, "cert") || n.TLSKey != filepath.Join(here, "key") || n.Audit != want {
-			t.Errorf("in %q: certificate %q, key %q, audit log %q", s.WorkDir, n.TLSCert, n.TLSKey, n.Audit)
+		if n := s.Node; n.TLSCert != here+"/cert" || n.TLSKey != here+"/key" || n.Audit != c.base+c.audit || n.BackupTo != c.base+c.backups {
+			t.Errorf("in %q: certificate %q, key %q, audit log %q, backups %q", s.WorkDir, n.TLSCert, n.TLSKey, n.Audit, n.BackupTo)
 		}
 	}
 }
