@@ -24,7 +24,8 @@ func TestThreeRegions(t *testing.T) {
 	roundTrips := map[[2]string]time.Duration{
 		{"west", "east"}: 20 * time.Millisecond, {"west", "overseas"}: 160 * time.Millisecond, {"east", "overseas"}: 150 * time.Millisecond,
 	}
-	c := idleCluster(t, cluster.Config{Nodes: len(regions), Tablets: 16, Paths: func(a, b int) links.Link {
+	flags := []string{"--request-timeout", "15s"} // jobs.js does not repeat its own commands, so they must outlast the failover
+	c := idleCluster(t, cluster.Config{Nodes: len(regions), Tablets: 16, Flags: flags, Paths: func(a, b int) links.Link {
 		roundTrip, far := roundTrips[[2]string{regions[a], regions[b]}]
 		if !far {
 			return links.Link{}
