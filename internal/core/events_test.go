@@ -73,22 +73,27 @@ func TestEventsOfLeaderAndCoordinatorKeepTheirOrder(t *testing.T) {
 // Centrifugo drops its subscribers at each step of an upgrade.
 func TestMessagesKeepTheirOrderInAHandover(t *testing.T) {
 	const writes = 40
-	for seed := range uint64(3) {
+	const script = "redis.call('publish', 'numbers', redis.call('incr', KEYS[1]))"
+	for seed := range uint64(4) {
 		w := newRing(t, 970+seed, 3)
 		old := w.Leader(0)
 		via := w.nodes[(slices.Index(w.nodes, old)+1)%3]
 		var got, want []string
-		w.PublishLag, w.OnPublish = 100*time.Millisecond, func(m pubsub.Message) { got = append(got, string(m.Payload)) }
+		w.PublishLag, w.OnPublish = 600*time.Millisecond, func(m pubsub.Message) { got = append(got, string(m.Payload)) }
 		for i := range writes {
 			if i == 10 {
 				w.PublishLag = time.Millisecond // for the next leader; the messages of the old one wait already
 				old.Do(func(c *core.Core) { c.HandOver() })
 			}
-			via.Ask("EVAL", "redis.call('publish', 'numbers', redis.call('incr', KEYS[1]))", "1", key(0))
+			if seed%2 == 0 {
+				via.Ask("EVAL", script, "1", key(0))
+			} else { // the coordinator publishes
+				via.Coordinate(line("EVAL", script+" redis.call('incr', KEYS[2])", "2", key(tabletSlots), key(2*tabletSlots)))
+			}
 			want = append(want, fmt.Sprint(i+1))
 			w.run(2 * time.Millisecond)
 		}
-		if w.run(time.Second); w.Leader(0) == old || !slices.Equal(got, want) {
+		if w.run(3 * time.Second); w.Leader(0) == old || !slices.Equal(got, want) {
 			t.Errorf("%s has handed over to %s, and the messages are %v", old.Name(), w.Leader(0).Name(), got)
 		}
 	}

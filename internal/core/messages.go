@@ -33,5 +33,8 @@ func (c *Core) publishes(p *tabletState) bool {
 	if p.id == System || !c.Format().Has(format.OrderedMessages) {
 		return false
 	}
+	if p.id == 0 && c.txn.coordinator.Publishes() {
+		return true
+	}
 	return (p.mayPublish || c.notices.Notifies()) && g.Applied() < g.LastIndex() || c.notices.Undelivered(g.Slots()) != nil
 }

@@ -14,7 +14,7 @@ import (
 // heartbeat, and takes writes as usual until the other replica has responded. Then it begins the transfer, which it ends
 // after a short time if no other replica leads by then. After a failure it pauses before it asks the same replica again.
 //
-// A transfer first waits for the leader's messages to subscribers (Config.Publishes), at most for as long as it may take itself.
+// A transfer first waits for the leader's messages to subscribers (Config.Publishes), at most until their receivers are late.
 type handover struct {
 	to       uint64        // the replica that is to lead; 0: none
 	since    time.Duration // when the leader asked it for a response
@@ -38,6 +38,8 @@ const (
 	// leadWithin is how long a leader refuses writes for a transfer, or three times the time of that response if that is
 	// longer: the other replica may have to receive the last entries before it campaigns.
 	leadWithin = 150 * time.Millisecond
+	// messagesWithin is how long a transfer waits for messages. A node that has not taken one after a second is late, and has no order.
+	messagesWithin = 1200 * time.Millisecond
 	// lookEvery is the interval at which a transfer checks the messages for which it waits.
 	lookEvery = time.Millisecond
 	// firstPause is the pause after the first failure of a replica. It doubles with each further one, up to lastPause.
@@ -78,7 +80,7 @@ func (g *Group) transferTo(now time.Duration, replica uint64) {
 		took = now - h.since
 	}
 	h.to, h.begun, h.within = replica, true, max(g.cfg.Links.Wait(leadWithin, 3), 3*took)
-	h.until = now + h.within
+	h.until = now + g.cfg.Links.Wait(messagesWithin, 4)
 	g.revokeLease()
 	g.touch(now)
 	g.proposeAll()

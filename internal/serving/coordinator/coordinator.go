@@ -254,6 +254,12 @@ func (c *Coordinator) Pause(until time.Duration) {
 // Idle reports whether no batch is under way. Its Finish may be.
 func (c *Coordinator) Idle() bool { return c.batch == nil }
 
+// Publishes reports whether a batch that is committed, or whose commit is in the log, has messages that are not delivered yet.
+func (c *Coordinator) Publishes() bool {
+	b := c.batch
+	return b != nil && (b.phase == publishing || b.phase == committing && b.proposeAt == 0 && len(b.draft.Events()) > 0)
+}
+
 // Decide returns the waiter for a read of tablet 0 that asks for the decision about a batch. It corrects the reply while the batch is
 // under way, in the same step in which the tablet was read.
 func (c *Coordinator) Decide(question []byte, w tablet.Waiter) tablet.Waiter {
