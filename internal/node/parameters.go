@@ -45,6 +45,8 @@ func (b *backend) SetParameters(ctx context.Context, values map[string]string) e
 // isProgress reports whether new parameters only tell how far a restore or a standby has come. They change no node's behaviour, so the
 // command need not wait until all nodes know them.
 func isProgress(old, values map[string]string) bool {
+	values = maps.Clone(values)
+	delete(values, admin.WasStandbyParameter) // it comes with each record of a follower
 	for _, name := range []string{admin.RestoreParameter, admin.StandbyParameter, admin.PromotionParameter, admin.PromotingParameter} {
 		if len(values) == 1 && values[name] != "" && old[name] != "" {
 			now, before := admin.BackupsOf(values), admin.BackupsOf(map[string]string{name: old[name]})

@@ -31,7 +31,7 @@ func TestAStandbyIsARole(t *testing.T) {
 	ctx := within(t, 4*time.Minute, "the life of a standby")
 	source, c := newSite(t), newCluster(t, cluster.Config{Nodes: 3, Tablets: 4})
 	spare := site{c.Nodes[0], client(t, c.Nodes[0]), ""}
-	source.do(ctx, t, "SET a 1", "SET b 1")
+	source.do(ctx, t, "SET a 1", "SET b 1", "ACL SETUSER default -lolwut")
 	expect(ctx, t, source.Node, 0, "", "keyspace", "set", "cache:", "--maxmemory", "1GiB")
 	source.archive(ctx, t)
 	refusesWrites := func() {
@@ -58,7 +58,7 @@ func TestAStandbyIsARole(t *testing.T) {
 	must(t, c.Nodes[1].Start())
 	must(t, c.Nodes[1].WaitReady(ctx))
 	source.do(ctx, t, "SET a 2")
-	f = spare.startFollower(ctx, t, source, "--keyspaces")
+	f = spare.startFollower(ctx, t, source, "--keyspaces", "--users")
 	spare.wantAt(ctx, t, "a", "2")
 	refusesWrites()
 
@@ -66,6 +66,9 @@ func TestAStandbyIsARole(t *testing.T) {
 	spare.wantAt(ctx, t, "a", "3")
 	expect(ctx, t, spare.Node, 0, "is promoted, and takes writes. It has the keys as of", "standby", "promote")
 	must(t, f.Wait())
+	if err := spare.db.Do(ctx, "LOLWUT").Err(); err == nil || !strings.HasPrefix(err.Error(), "NOPERM") {
+		t.Errorf("the user of the follower lacks the rights of the source: LOLWUT answers %v", err)
+	}
 	spare.do(ctx, t, "SET a new", "SET job 1")
 	expect(ctx, t, spare.Node, 0, "is promoted", "standby", "promote")
 	expect(ctx, t, spare.Node, 1, "want --discard-writes", "standby", "follow", source.dest)

@@ -237,7 +237,7 @@ var layout = map[string]struct {
 	"internal/cli/moment":     {shell, "duration"},
 	"internal/cli/pattern":    {shell, "eval"},
 	"internal/cli/writerkey":  {shell, ""},
-	"internal/cli/client":     {shell, "resp"},
+	"internal/cli/client":     {shell, "resp role"},
 	"internal/cli/deployment": {shell, "admin client keycopy pattern slot"},
 	"internal/cli/scratch":    {shell, "eval format kv parts record request resp search/catalog slot statemachine store tempdir types/json"},
 	"internal/cli/redisfile":  {shell, "bloom command keycopy rdb resp scratch search/catalog search/schema slot types/stream"},

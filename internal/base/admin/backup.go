@@ -40,6 +40,8 @@ type Backups struct {
 	// Promotion is set while `quord standby promote` waits for the follower. Promoting is the follower's answer.
 	Promotion *Promotion `json:"promotion,omitempty"`
 	Promoting *Promotion `json:"promoting,omitempty"`
+	// WasStandby is set for good when `quord standby follow` first records its work on this cluster.
+	WasStandby bool `json:"was_standby,omitempty"`
 }
 
 // Archive describes the archive of `quord backup --follow`.
@@ -88,6 +90,7 @@ const (
 	StandbyParameter      = "backup-standby"
 	PromotionParameter    = "backup-promotion"
 	PromotingParameter    = "backup-promoting"
+	WasStandbyParameter   = "backup-was-standby"
 )
 
 // BackupsOf returns the record in the parameters of the registry.
@@ -101,6 +104,8 @@ func BackupsOf(parameters map[string]string) Backups {
 
 		Promotion: recorded[Promotion](parameters[PromotionParameter]),
 		Promoting: recorded[Promotion](parameters[PromotingParameter]),
+
+		WasStandby: parameters[WasStandbyParameter] != "",
 	}
 }
 

@@ -52,6 +52,8 @@ type Promotion struct {
 	Ended      bool  `json:"ended,omitempty"`
 	TimeMillis int64 `json:"time_ms,omitempty"`
 	Whole      bool  `json:"whole,omitempty"`
+	// Warning is for the user of `quord standby promote`. It names no keys or places, because any user may read it.
+	Warning string `json:"warning,omitempty"`
 }
 
 // Leeway is the effect of a restore or a standby on maxmemory and on the limits of keyspaces. The zero value has none.

@@ -39,14 +39,17 @@ func (r Role) Job(work string) string {
 	return followerJobs + strconv.FormatInt(r.Period(), 10) + ": " + work
 }
 
+// IsOfFollower reports whether a job is one of Job. Such a job must not write without an attempt.
+func IsOfFollower(job string) bool { return strings.HasPrefix(job, followerJobs) }
+
 // Refusal returns the error reply if a job may not begin an attempt, or "".
 func (r Role) Refusal(job string) string {
 	ofRestore := strings.HasPrefix(job, "import archive:") || strings.HasPrefix(job, "standby of ") // the jobs of `quord restore --follow`
 	switch {
-	case r == 0 && !strings.HasPrefix(job, followerJobs):
+	case r == 0 && !IsOfFollower(job):
 	case r.IsStandby() && !strings.HasPrefix(job, r.Job("")):
 		return "READONLY this cluster is a standby, and only its present `quord standby follow` writes to it"
-	case !r.IsStandby() && (ofRestore || strings.HasPrefix(job, followerJobs)):
+	case !r.IsStandby() && (ofRestore || IsOfFollower(job)):
 		return "READONLY this cluster is no longer a standby, and takes no follower: see `quord standby follow --discard-writes`"
 	}
 	return ""

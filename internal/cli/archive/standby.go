@@ -43,6 +43,8 @@ type State struct {
 	All     bool
 	// NewIndexes tells that the definitions of the indexes have changed since then.
 	NewIndexes bool
+	// Doubts tells Finish why the source may have later writes. The texts name no keys or places.
+	Doubts []string
 }
 
 const (
@@ -140,14 +142,22 @@ func (s *standby) finish(ctx context.Context) (time.Time, error) {
 	if err := s.copy(ctx); err != nil {
 		return time.Time{}, notOneMoment(err)
 	}
+	state := s.state()
 	if unread != nil {
+		state.Doubts = append(state.Doubts, "the follower cannot read the rest of the archive, which may have later moments")
 		unread = fmt.Errorf("%w\nthe target has the moment %s, and the archive may have later ones", unread, show(s.time))
 	}
 	if age := time.Since(time.UnixMilli(s.time)); age.Abs() > stale {
-		fmt.Fprintf(s.Log, "quord: warning: the target has the moment %s, but it is %s: `quord backup --follow` lags or has ended, or a clock is wrong. "+
-			"Unless the writers were paused before that moment, acknowledged writes are missing\n", show(s.time), show(time.Now().UnixMilli()))
+		doubt := fmt.Sprintf("the target has the moment %s, but it is %s: `quord backup --follow` lags or has ended, or a clock is wrong. "+
+			"Unless the writers were paused before that moment, acknowledged writes are missing", show(s.time), show(time.Now().UnixMilli()))
+		fmt.Fprintf(s.Log, "quord: warning: %s\n", doubt)
+		state.Doubts = append(state.Doubts, doubt)
 	}
-	return time.UnixMilli(s.time), errors.Join(unread, s.omitted(), s.lookout.check(ctx, s.time), s.to.Finish(ctx, s.state()))
+	elsewhere := s.lookout.check(ctx, s.time)
+	if elsewhere != nil {
+		state.Doubts = append(state.Doubts, "another archive may have later changes: see the output of the follower")
+	}
+	return time.UnixMilli(s.time), errors.Join(unread, s.omitted(), elsewhere, s.to.Finish(ctx, state))
 }
 
 // endWith ends a standby that cannot go on. It is no switch-over, so the mirror is not finished.

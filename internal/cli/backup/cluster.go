@@ -117,7 +117,7 @@ func (c *cluster) try(ctx context.Context, fn func(*client.Client) error) error 
 		if until.IsZero() {
 			until = time.Now().Add(c.patience)
 		}
-		if err == nil || client.Code(err) == client.ReadOnly || time.Now().After(until) {
+		if err == nil || client.Code(err) == client.ReadOnly || errors.Is(err, client.ErrNoAttempt) || time.Now().After(until) {
 			return err
 		}
 		if err := pause(ctx, retryPause); err != nil {

@@ -13,6 +13,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/quorddb/quord/internal/base/role"
 )
 
 // The default timeouts.
@@ -136,8 +138,11 @@ const Superseded = "SUPERSEDED"
 // ReadOnly is the Code of a write to a standby, and of an attempt that the role of a cluster forbids.
 const ReadOnly = "READONLY"
 
+// ErrNoAttempt is returned when a job of a standby gets no attempt. Its writes could then undo those of programs after the promotion.
+var ErrNoAttempt = errors.New("`quord standby` needs the right to QUORD.ATTEMPT")
+
 // BeginAttempt makes the cluster refuse the writes of a job's earlier attempts, which a stalled node may still send, and sets Attempt.
-// That is 0 if the server has no attempts, or the user lacks the right.
+// That is 0 if the server has no attempts, or the user lacks the right. A job of a standby then gets ErrNoAttempt.
 func (c *Client) BeginAttempt(ctx context.Context, job string) error {
 	replies, err := c.Exchange(ctx, [][]any{{"QUORD.ATTEMPT", "BEGIN", job}})
 	if err != nil {
@@ -148,6 +153,9 @@ func (c *Client) BeginAttempt(ctx context.Context, job string) error {
 		return c.Explain(ctx, refusal)
 	}
 	attempt, _ := replies[0].(int64)
+	if attempt == 0 && role.IsOfFollower(job) {
+		return fmt.Errorf("%w: the answer is %.200q", ErrNoAttempt, string(refusal))
+	}
 	c.Attempt = uint32(attempt)
 	return nil
 }

@@ -21,7 +21,7 @@ type Target struct {
 	Database int
 	// DryRun drops all writes.
 	DryRun bool
-	// Job is the job of all attempts. By default it follows from the source.
+	// Job is the job of all attempts. By default it follows from the source. If it is set, no copy begins without an attempt.
 	Job string
 
 	lacking map[int]error               // by database of the target; nil if the database exists
@@ -126,7 +126,11 @@ func (t *Target) begin(ctx context.Context, source string) error {
 	if source == "" {
 		return t.BeginAttempt(ctx, "")
 	}
-	return t.BeginAttempt(ctx, cmp.Or(t.Job, fmt.Sprintf("import %s into %d", source, t.Database)))
+	err := t.BeginAttempt(ctx, cmp.Or(t.Job, fmt.Sprintf("import %s into %d", source, t.Database)))
+	if err == nil && t.Job != "" && t.Attempt() == 0 {
+		return client.ErrNoAttempt
+	}
+	return err
 }
 
 // writeError converts the error of a write, so that the import does not try again if a late write could undo that.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
@@ -11,6 +12,7 @@ import (
 	"github.com/quorddb/quord/internal/cli/backup"
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/migrate"
+	"github.com/quorddb/quord/internal/cli/moment"
 )
 
 // Result is the state in which Follow or Promote leave a cluster.
@@ -43,12 +45,16 @@ type follower struct {
 	*Target
 	plain    *backup.Cluster // has no job, so it outlasts the role
 	listener *listener
-	begun    bool // it has an attempt for the keys
+	begun    bool     // it has an attempt for the keys
+	warnings []string // see admin.Promotion.Warning
 	Result
 }
 
 // follow runs a follower. With a request, it promotes the cluster after its first copy.
 func follow(ctx context.Context, c *backup.Cluster, login client.Login, p *archive.Plan, o Options, request *admin.Promotion) (Result, error) {
+	if err := o.checkMoment(p.Time, request); err != nil {
+		return Result{}, err
+	}
 	o.Replace, o.DeleteSurplus = true, true
 	t, err := Open(ctx, login, o)
 	if err != nil {
@@ -69,6 +75,22 @@ func follow(ctx context.Context, c *backup.Cluster, login client.Login, p *archi
 	return f.Result, errors.Join(err, f.close(context.WithoutCancel(ctx)))
 }
 
+// checkMoment returns an error if the end of the archive would set the standby back. A forced promotion only gets a warning.
+func (o *Options) checkMoment(end time.Time, request *admin.Promotion) error {
+	if o.earlier == nil || end.UnixMilli() >= o.earlier.TimeMillis {
+		return nil
+	}
+	behind := fmt.Sprintf("the archive ends at %s, and the standby has the later moment %s", moment.Format(end), moment.Format(timeOf(o.earlier.TimeMillis)))
+	switch {
+	case request == nil:
+		return fmt.Errorf("%s: want a complete archive, or %s to lose the later changes", behind, discardFlag(o.role))
+	case !request.Force:
+		return fmt.Errorf("%s: want a complete archive, no SOURCE to keep the later changes, or --force to lose them", behind)
+	}
+	fmt.Fprintf(o.Log, "quord: warning: %s, so it is set back\n", behind)
+	return nil
+}
+
 // Copy implements archive.Mirror.
 func (f *follower) Copy(ctx context.Context, s *archive.State) error {
 	if !f.begun && !f.o.DryRun { // only now, because that ends the wholeness which an earlier follower has recorded
@@ -76,7 +98,7 @@ func (f *follower) Copy(ctx context.Context, s *archive.State) error {
 			return err
 		}
 		if f.begun = f.server.Attempt() != 0; !f.begun {
-			return errors.New("the follower of a standby needs the right to QUORD.ATTEMPT")
+			return client.ErrNoAttempt
 		}
 	}
 	if err := f.Target.Copy(ctx, s); err != nil {
@@ -96,6 +118,10 @@ func (f *follower) Finish(ctx context.Context, s *archive.State) error {
 		err = errors.Join(err, f.policies.checkLimits(ctx, false))
 	}
 	f.status.update(ctx, s.Time, f.problem(s), false)
+	f.warnings = s.Doubts
+	if err != nil || !f.Whole {
+		f.warnings = append(f.warnings, "the cluster lacks something of that moment, which the output of the follower names")
+	}
 	switch {
 	case request == nil:
 		return err
@@ -114,7 +140,13 @@ func (f *follower) close(ctx context.Context) (err error) {
 	case f.o.DryRun:
 	case f.Promoted:
 		f.cluster.Begin("")
-		err = f.status.store(ctx, nil)
+		if err = f.policies.storeOwnUser(ctx); err == nil { // until then the record tells Promote that this is missing
+			err = f.status.store(ctx, nil)
+		}
+		if err != nil {
+			f.warnings = append(f.warnings, "the follower has failed after the tablets became writable, and its output says why")
+			err = fmt.Errorf("%w\nthe cluster takes writes, but its promotion is unfinished: repeat `quord standby promote`", err)
+		}
 	case replaced:
 		err = errors.New("another command has promoted the cluster, or has made it a standby anew")
 	default:
@@ -124,9 +156,6 @@ func (f *follower) close(ctx context.Context) (err error) {
 		}
 		err = f.status.store(ctx, &last)
 	}
-	f.listener.answer(ctx, f.Result)
-	if f.Promoted {
-		err = errors.Join(err, f.policies.storeOwnUser(ctx)) // last, because the connections may lose their rights
-	}
+	f.listener.answer(ctx, f.Result, strings.Join(f.warnings, "; "))
 	return errors.Join(err, f.disconnect())
 }

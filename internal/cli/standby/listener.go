@@ -104,14 +104,15 @@ func (l *listener) stop() (replaced bool) {
 }
 
 // answer tells a waiting Promote of the follower's end, and closes the connection. It follows stop.
-func (l *listener) answer(ctx context.Context, r Result) {
+func (l *listener) answer(ctx context.Context, r Result, warning string) {
 	defer l.cluster.Close()
 	if l.answered.Request == 0 || l.accepted() == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, silence)
 	defer cancel()
-	if l.answered.Ended, l.answered.Whole = true, r.Whole; !r.At.IsZero() {
+	l.answered.Ended, l.answered.Whole, l.answered.Warning = true, r.Whole, warning
+	if !r.At.IsZero() {
 		l.answered.TimeMillis = r.At.UnixMilli()
 	}
 	_ = tell(ctx, l.cluster, answering, &l.answered) // Promote notices the silence

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"strconv"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
@@ -53,6 +54,10 @@ func (p *Promotion) Promote(ctx context.Context) (r Result, err error) {
 	}
 	if p.record != nil && !p.record.Paused {
 		answer, err := p.askFollower(ctx)
+		if answer.Warning != "" {
+			quoted := strconv.Quote(answer.Warning)
+			fmt.Fprintf(p.Log, "quord: warning: %s\n", quoted[1:len(quoted)-1])
+		}
 		if err == nil {
 			p.standing, err = askStanding(ctx, p.cluster)
 		}
@@ -173,9 +178,6 @@ func (p *Promotion) promoteWithin(ctx context.Context, attempt uint32) error {
 		if err := c.BeginAttempt(ctx, p.role.Job(keysWork)); err != nil {
 			return err
 		}
-		if c.Attempt == 0 {
-			return errors.New("a promotion needs the right to QUORD.ATTEMPT")
-		}
 	}
 	return promoteTablets(ctx, p.cluster, p.role, func(command ...any) (any, error) { return c.Do(ctx, command...) })
 }
@@ -189,7 +191,11 @@ func (p *Promotion) complete(ctx context.Context, r Result) (Result, error) {
 		return r, nil
 	}
 	if p.record.Users && !p.role.IsStandby() {
-		fmt.Fprintln(p.Log, "quord: warning: the promotion was interrupted, so the user of the follower may lack the password and rights of the source")
+		const lacking = "the promotion is unfinished, so the user of the follower may lack the password and rights of the source"
+		if !p.Force {
+			return r, errors.New(lacking + ": set these yourself, and then repeat the command with --force")
+		}
+		fmt.Fprintf(p.Log, "quord: warning: %s\n", lacking)
 	}
 	_, err := p.cluster.Do(ctx, "QUORD.BACKUP", "STANDBY", "null")
 	return r, err

@@ -63,7 +63,10 @@ func raise(ctx context.Context, c *backup.Cluster, to role.Role) error {
 // promoteTablets makes all tablets of a standby writable. fenced sends a command within the attempt that has written the keys, so no
 // tablet is promoted if another attempt has begun since. c has no job.
 func promoteTablets(ctx context.Context, c *backup.Cluster, r role.Role, fenced func(command ...any) (any, error)) error {
-	_, err := fenced("QUORD.STANDBY", int64(r.Promoted()))
+	_, err := fenced("QUORD.STANDBY") // a tablet that was set back has lost the attempt, and the others must not go ahead
+	if err == nil {
+		_, err = fenced("QUORD.STANDBY", int64(r.Promoted()))
+	}
 	if err == nil {
 		return nil
 	}
@@ -93,13 +96,17 @@ type Discard int64
 // FirstDiscard counts in a cluster whose writes were never discarded. That ends the period 1, in which a standby began empty.
 const FirstDiscard Discard = -1
 
+// discardFlag returns the flag that ends the period of a role.
+func discardFlag(r role.Role) string {
+	if r.Period() > 1 {
+		return fmt.Sprint("--discard-writes=", r.Period())
+	}
+	return "--discard-writes"
+}
+
 // next returns the role with which the cluster follows a source, or why it must not.
 func (s standing) next(source string, d Discard) (r role.Role, mustBeEmpty bool, err error) {
-	period := s.role.Period()
-	flag := "--discard-writes"
-	if period > 1 {
-		flag += fmt.Sprint("=", period)
-	}
+	period, flag := s.role.Period(), discardFlag(s.role)
 	switch {
 	case d == FirstDiscard && period <= 1, d > 0 && int64(d) == period:
 		return role.Standby(max(period+1, 2)), false, nil

@@ -101,6 +101,9 @@ func (t *Target) open(ctx context.Context, login client.Login) error {
 	case t.Cluster() == t.o.Source:
 		return fmt.Errorf("%s belongs to the cluster that the archive comes from: want --addr of the standby", login.Addr)
 	}
+	if err := t.refusePromoted(ctx); err != nil {
+		return err
+	}
 	if err := t.keys.Open(ctx, source, t.server, t.Counts); err != nil || t.o.DryRun {
 		return err
 	}
@@ -127,6 +130,21 @@ func (t *Target) open(ctx context.Context, login client.Login) error {
 	}
 	if withPolicies {
 		t.policies = &policies{Options: t.o, cluster: t.cluster, copied: t.keys.Copied(), said: map[string]bool{}}
+	}
+	return nil
+}
+
+// refusePromoted keeps `quord restore --follow` from a cluster that was promoted. The tablets refuse only a user who may begin an attempt.
+func (t *Target) refusePromoted(ctx context.Context) error {
+	if t.cluster == nil || t.o.role != 0 || t.o.DryRun {
+		return nil
+	}
+	switch records, err := askRecords(ctx, t.cluster); {
+	case client.Code(err) == "NOPERM" || client.Code(err) == "ERR": // the user cannot find out
+	case err != nil:
+		return err
+	case records.WasStandby && !records.Standby.IsRole():
+		return errors.New("this cluster is no longer a standby, and takes no follower: see `quord standby follow --discard-writes`")
 	}
 	return nil
 }

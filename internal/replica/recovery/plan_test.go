@@ -14,6 +14,7 @@ import (
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/storage/kv"
+	"github.com/quorddb/quord/internal/storage/store/memstore"
 	"pgregory.net/rapid"
 )
 
@@ -242,4 +243,33 @@ func TestPlanProperties(t *testing.T) {
 			}
 		}
 	})
+}
+
+// Clients could write to a tablet of a standby that begins empty, or with a copy from before it got its role.
+func TestAllTabletsGetTheHighestRole(t *testing.T) {
+	reg, ids := cluster(t, 3, 4)
+	lagging := at(descriptor(4, ids...), 3, 90)
+	standby := lagging
+	standby.Role, standby.RoleSince = 3, 77
+	p, err := Make([]Directory{dir("a", ids[0], reg, map[uint32]tablet.Copy{4096: lagging, 8192: standby})}, system, ident.ClusterID{2})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, x := range p.Tablets {
+		store, w := memstore.New(), x.Restart.CreateEmpty(1)
+		if x.Loss != AllData {
+			if _, err = store.Apply(tablet.Bootstrap(x.Tablet, x.Slots, ids[0], 1, 4), true); err == nil {
+				w, err = x.Copy.Restart(store, x.Tablet, x.Restart)
+			}
+		}
+		if err == nil {
+			_, err = store.Apply(w, true)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		if c, _, err := tablet.Inspect(store, kv.Group{ID: x.Tablet}); err != nil || c.Role != 3 || c.RoleSince != 77 {
+			t.Errorf("tablet %d has the role %d since %d: %v", x.Tablet, c.Role, c.RoleSince, err)
+		}
+	}
 }

@@ -1,9 +1,11 @@
 package statemachine
 
 import (
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/role"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 // withRole is added to the encoded format if the role follows it.
@@ -12,13 +14,30 @@ const withRole = 1 << 29
 // Role returns the role of the tablet.
 func (s *State) Role() role.Role { return s.role }
 
+// RoleSince returns the tablet time at which the tablet got its role, or 0.
+func (s *State) RoleSince() int64 { return s.roleSince }
+
+// RecoverRole prepares a state that may have been set back, and raises its role to that of the other tablets. It returns the changes that
+// supersede the attempts of a standby, because the tablet may lack some of their writes.
+func (s *State) RecoverRole(to role.Role, since int64) []kv.Op {
+	raises := to > s.role
+	if raises {
+		s.RaiseFormat(format.StandbyRole.Since)
+		s.role, s.roleSince = to, since
+	}
+	if !raises && !s.role.IsStandby() {
+		return nil
+	}
+	return []kv.Op{{Kind: kv.Delete, Key: hintPrefix(s.slots.First, storedAttempts)}}
+}
+
 // Role implements command.RoleKeeper.
 func (v *writeView) Role() role.Role { return v.m.role }
 
 // RaiseRole implements command.RoleKeeper.
 func (v *writeView) RaiseRole(to role.Role) {
 	v.m.Tx.Delete(hintPrefix(v.data.first, storedAttempts))
-	v.attempt, v.m.role = latestAttempt{}, to
+	v.attempt, v.m.role, v.m.roleSince = latestAttempt{}, to, v.m.Time
 }
 
 // RefusesWrites implements command.RoleKeeper.

@@ -9,6 +9,7 @@ import (
 	"github.com/quorddb/quord/internal/base/role"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 // A stray write at a standby would survive into production, and a follower's write after the promotion would undo those of programs.
@@ -68,5 +69,43 @@ func TestTheCoordinatorOfAStandbyRefusesWrites(t *testing.T) {
 		if reply, _ := d.Evaluate(&write, Circumstances{}); !strings.HasPrefix(string(reply), "-READONLY") {
 			t.Errorf("%s answers %q", text, reply)
 		}
+	}
+}
+
+// A node that was cut off may hold hints from before the promotion. They would overwrite what the follower has copied.
+func TestAPromotedTabletRejectsEarlierHints(t *testing.T) {
+	c := newCarts(t)
+	c.lead(100, "_role 1")
+	c.lead(300, "_role 2")
+	var stored State
+	r := codec.NewReader(c.state.AppendPartition(nil))
+	if stored.DecodePartition(&r); stored.RoleSince() != someTime+300 {
+		t.Errorf("the stored role has the time %d", stored.RoleSince())
+	}
+	c.merge(500, stream(1), append(hintsAt(50, "set c1 early"), hintsAt(200, "set c1 twice;set c2 stray")[1]))
+	c.merge(500, stream(2), hintsAt(400, "set c3 new"))
+	if got := c.submit(line("exists c1 c2"), line("exists c3")).Replies; string(got[0]) != ":0\r\n" || string(got[1]) != ":1\r\n" || len(c.rejections()) != 2 {
+		t.Errorf("EXISTS answers %q, and the rejections are %v", got, c.rejections())
+	}
+
+	c.apply(Entry{Kind: SetTime, ID: RequestID{Number: c.index + 1, Low: c.index}, Time: someTime, Layout: c.state.layout.Number()})
+	if c.state.RoleSince() != someTime {
+		t.Errorf("after the time was set back, hints before %d are rejected", c.state.RoleSince())
+	}
+}
+
+// A standby that was recovered from a lagging copy lacks writes of the attempt that its record calls whole.
+func TestARecoveredStandbyHasNoAttempts(t *testing.T) {
+	c := newCarts(t)
+	c.lead(0, "_role 1")
+	c.submit(words("_attempt", role.Standby(1).Job("keys"), "7"))
+	if _, err := c.store.Apply(&kv.Write{State: c.state.RecoverRole(0, 0)}, true); err != nil {
+		t.Fatal(err)
+	}
+	c.resume()
+	promote := line("_role 2")
+	promote.Attempt = 7
+	if got := string(c.submit(promote).Replies[0]); !strings.HasPrefix(got, "-SUPERSEDED") || c.state.Role() != 1 {
+		t.Errorf("the promotion answers %q, and the role is %d", got, c.state.Role())
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/role"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
@@ -28,6 +29,9 @@ type Copy struct {
 	Slots      slot.Range
 	// Layout is the newest one in the state or the log. That of the state does not count if its families cannot be read.
 	Layout *slot.Layout
+	// Role and RoleSince are those in the state.
+	Role      role.Role
+	RoleSince int64
 	// CorruptTail is set if entries after Last are damaged.
 	CorruptTail bool
 	// staged is set if the store has a complete snapshot that is not installed yet. The other fields describe the
@@ -44,7 +48,7 @@ func Inspect(store kv.Store, log kv.Group) (Copy, bool, error) {
 	}
 	c := Copy{
 		Last: h.applied, Applied: h.applied, Term: max(log.Hard.Term, h.applied.Term), Time: h.state.Time,
-		Descriptor: h.descriptor, Slots: h.state.Slots(), staged: staged,
+		Descriptor: h.descriptor, Slots: h.state.Slots(), Role: h.state.Role(), RoleSince: h.state.RoleSince(), staged: staged,
 	}
 	if h.state.LoadFamilies(store) == nil {
 		c.Layout = h.state.Layout()
@@ -200,6 +204,9 @@ type Restart struct {
 	Term    uint64
 	// Skip is the number of log indexes that the replica leaves out.
 	Skip uint64
+	// Role is the lowest role that the replica gets, and RoleSince is the time of that role.
+	Role      role.Role
+	RoleSince int64
 }
 
 // create returns the Write that creates the replica with a state that includes its log up to index.
@@ -231,6 +238,7 @@ func (c *Copy) Restart(store kv.Store, tablet uint32, parts ...Restart) (*kv.Wri
 		if err != nil {
 			return nil, err
 		}
+		results = append(results, state.RecoverRole(r.Role, r.RoleSince)...)
 		index := c.Last.Index + 1 + r.Skip
 		part := r.create(index, state)
 		w.Log = append(w.Log, part.Log...)
@@ -243,11 +251,14 @@ func (c *Copy) Restart(store kv.Store, tablet uint32, parts ...Restart) (*kv.Wri
 // Staged reports whether a staged snapshot (see StagedSnapshot) must be installed before Settle.
 func (c *Copy) Staged() bool { return c.staged }
 
-// CreateEmpty returns the Write that creates an empty replica for a tablet of which all copies are lost. It has format 1,
-// until its leader raises that.
+// CreateEmpty returns the Write that creates an empty replica for a tablet of which all copies are lost. Without a role it has
+// format 1, until its leader raises that.
 func (r Restart) CreateEmpty(time int64) *kv.Write {
 	state := statemachine.NewState(r.Slots, time)
-	return r.create(1, &state)
+	ops := state.RecoverRole(r.Role, r.RoleSince)
+	w := r.create(1, &state)
+	w.State = append(w.State, ops...)
+	return w
 }
 
 // Discard returns the Write that deletes the head, the log and the results of a stored replica. The rest of its state may
