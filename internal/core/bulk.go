@@ -205,7 +205,7 @@ func (b *bulks) undo(in *incoming, cause error) {
 	p.bulkFailedAt = c.now.Mono
 	if err := c.openGroup(p, in.log); errors.Is(err, kv.ErrCorrupt) {
 		c.quarantine(p, err, in.log)
-		c.repairs.active[p.id].recheck.held = in.damage != nil
+		c.repairs.active[p.id].recheck.held = in.damage != nil && !tablet.DamageMayPass(in.damage)
 	} else if err != nil {
 		c.fail(err)
 	} else if p.group != nil && in.damage != nil { // no checksum would find it again if the replica differs from the others

@@ -53,6 +53,16 @@ func (c *Core) ReplicaBytes() (n int64) {
 	return n
 }
 
+// HasUncountedData reports whether ReplicaBytes leaves out a replica that is out of service, or a snapshot that is arriving.
+func HasUncountedData(c *Core) bool {
+	for _, p := range c.tablets {
+		if p.corrupt != nil || p.incoming != nil {
+			return true
+		}
+	}
+	return false
+}
+
 // GrowDisk replaces Config.DiskSize and Config.MinFree if the disk has been enlarged.
 func (c *Core) GrowDisk(size, minFree uint64) {
 	if size > c.cfg.DiskSize {

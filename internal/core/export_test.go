@@ -85,3 +85,11 @@ func Ahead(c *Core) bool { return c.syncs.ahead }
 
 // Host returns what the services know of the node.
 func (c *Core) Host() *serving.Host { return &c.node }
+
+// Reopen takes a replica out of service, and opens it again as if its damage had passed.
+func Reopen(c *Core, id uint32) {
+	p := c.namedTablet(id)
+	p.corrupt = tablet.NewCorruptReplica(p.group.Corruption(), c.store, p.group.Log())
+	c.stopReplica(p)
+	p.reopen(c)
+}

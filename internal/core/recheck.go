@@ -8,7 +8,7 @@ import (
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
-// Damage can pass: a disk answers again, or a client overwrites the record. If all connected replicas of a tablet have found some, none
+// Damage can pass: a disk answers again. If all connected replicas of a tablet have found some, none
 // repairs another, and only a restart would make them try again. So such a replica reads its data once more. If all of it is intact, the
 // node opens the replica anew. The node also tries again to open a replica that was too damaged for that.
 
@@ -29,7 +29,7 @@ type recheck struct {
 
 // step reads the next part of the data, if no other replica can help. It tries to open a replica that is out of service.
 func (r *recheck) step(c *Core, p *tabletState) {
-	if r.at == 0 || p.incoming != nil || p.group != nil && (!tablet.DamageMayPass(p.group) || p.mayBeRepaired(c)) {
+	if r.at == 0 || p.incoming != nil || p.group != nil && (!tablet.DamageMayPass(p.group.Corruption()) || p.mayBeRepaired(c)) {
 		*r = recheck{at: c.now.Mono + recheckAfter, held: r.held}
 	}
 	switch {
@@ -66,8 +66,11 @@ func (r *recheck) read(c *Core, scrubber tablet.Scrubber) {
 	})
 }
 
-// mayBeRepaired reports whether another voter is connected, and has not asked for a repair itself.
+// mayBeRepaired reports whether another voter is connected, and has not asked for a repair itself. A low disk declines its snapshots.
 func (p *tabletState) mayBeRepaired(c *Core) bool {
+	if c.disk.low && p.id != System {
+		return false
+	}
 	for _, r := range p.group.Descriptor().Voters() {
 		if r.Node != c.self && c.members.Live(r.Node) && c.now.Mono >= p.corruptNodes[r.Node] {
 			return true
@@ -76,7 +79,7 @@ func (p *tabletState) mayBeRepaired(c *Core) bool {
 	return false
 }
 
-// reopen opens a replica that is out of service, as a start of the node does. If that fails for damage, it stays out of service.
+// reopen opens a replica that is out of service. If that fails for damage, it stays out of service.
 func (p *tabletState) reopen(c *Core) {
 	closed, stored := p.corrupt, kv.Group{}
 	err := c.store.Groups(func(g kv.Group) error { // an earlier attempt may have applied and truncated entries
@@ -87,7 +90,7 @@ func (p *tabletState) reopen(c *Core) {
 	})
 	if err == nil {
 		p.corrupt = nil
-		err = c.openGroup(p, stored)
+		err = c.loadGroup(p, stored, false) // a replay would hold up all other replicas
 	}
 	switch {
 	case errors.Is(err, kv.ErrCorrupt):

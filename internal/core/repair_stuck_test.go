@@ -5,7 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/sim"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 // Two replicas cannot apply the log because of the same damaged record, and the third node is away. They must wait for
@@ -146,9 +148,72 @@ func TestAReplicaIsOpenedWhenItsDamageHasPassed(t *testing.T) {
 	if w.run(time.Minute); n.Core().Replica(0) != nil {
 		t.Fatal("the replica is open: the test proves nothing")
 	}
+	if !core.HasUncountedData(n.Core()) {
+		t.Error("the store would take the data of the replica for garbage")
+	}
 	n.Memory().Heal()
 	w.repaired(time.Minute)
 	if got := w.must(n, "GET", k); got != "$5\r\nvalue\r\n" {
 		t.Errorf("the key has %q", got)
 	}
+}
+
+// A low disk declines the snapshots of the healthy replicas, so they are no reason to wait.
+func TestAReplicaOnALowDiskGoesOnWhenItsDamageHasPassed(t *testing.T) {
+	w := newLowRing(t, 1)
+	k, n := key(0), w.Follower(0)
+	w.must(n, "SET", k, "value")
+	setDiskFree(n, testMinFree-1)
+	w.run(time.Second)
+	n.Memory().MarkBad(storedKey(k), append(storedKey(k), 0), 1)
+	w.must(w.Leader(0), "APPEND", k, " and more")
+	w.until(10*time.Second, "a replica that cannot apply the log", func() bool { return n.Core().Replica(0).Stuck() })
+	n.Memory().Heal()
+	w.until(time.Minute, "the end of the damage", func() bool {
+		g := n.Core().Replica(0)
+		return g != nil && g.Corruption() == nil && g.Applied() == w.Leader(0).Core().Replica(0).Applied()
+	})
+}
+
+// A malformed record has a valid checksum, so a scan would call its replica intact. That must not happen after a passing error either.
+func TestDamageThatAScanMissesDoesNotPass(t *testing.T) {
+	w := newCluster(t, sim.Config{Seed: 1, Tablets: 1}, 3)
+	w.must(w.Leader(0), "SET", key(0), "value")
+	w.run(time.Second)
+	for _, n := range w.nodes {
+		n.Do(func(c *core.Core) {
+			for _, err := range []error{kv.ErrUnreadable, kv.ErrCorrupt, kv.ErrUnreadable} {
+				c.Replica(0).NoteCorruption(err)
+			}
+		})
+	}
+	w.nodes[0].Ask("SET", key(0), "other") // gives each replica a turn
+	w.run(time.Minute)
+	for _, n := range w.nodes {
+		if g := n.Core().Replica(0); g == nil || g.Corruption() == nil {
+			t.Errorf("%s has forgotten its damage", n.Name())
+		}
+	}
+}
+
+// A stuck replica may have a long log to apply. All other replicas of the node would wait if it did that at once.
+func TestAReopenedReplicaAppliesItsLogInTurns(t *testing.T) {
+	w := newLowRing(t, 1)
+	k, n := key(0), w.Follower(0)
+	w.must(n, "SET", k, "value")
+	setDiskFree(n, testMinFree-1) // so no snapshot repairs it
+	w.run(time.Second)
+	n.Memory().MarkBad(storedKey(k), append(storedKey(k), 0), 1)
+	for range 3 {
+		w.must(w.Leader(0), "APPEND", k, " and more")
+	}
+	w.run(100 * time.Millisecond)
+	n.Memory().Heal()
+	n.Do(func(c *core.Core) {
+		stuck, before := c.Replica(0).Stuck(), c.Replica(0).Applied()
+		if core.Reopen(c, 0); !stuck || c.Replica(0).Applied() != before {
+			t.Errorf("the replica was stuck: %t; it has applied the entries from %d to %d", stuck, before, c.Replica(0).Applied())
+		}
+	})
+	w.until(10*time.Second, "the end of the log", func() bool { return n.Core().Replica(0).Applied() == w.Leader(0).Core().Replica(0).Applied() })
 }

@@ -114,7 +114,10 @@ func (c *Core) groupConfig(t uint32) tablet.Config {
 
 // openGroup opens a stored replica. A log without a head belongs to a replica that never received its state. Such a
 // replica has never voted, so its log is deleted.
-func (c *Core) openGroup(p *tabletState, stored kv.Group) error {
+func (c *Core) openGroup(p *tabletState, stored kv.Group) error { return c.loadGroup(p, stored, true) }
+
+// loadGroup is openGroup. Without replay, later turns apply the committed entries.
+func (c *Core) loadGroup(p *tabletState, stored kv.Group, replay bool) error {
 	cfg := c.groupConfig(p.id)
 	sink, err := tablet.StagedSnapshot(p.id, c.self, cfg.Machine, c.store)
 	if err != nil {
@@ -130,7 +133,19 @@ func (c *Core) openGroup(p *tabletState, stored kv.Group) error {
 	} else if !ok {
 		return c.write(&kv.Write{Log: []kv.LogOp{{Group: p.id, Destroy: true}}})
 	}
-	replayed, err := tablet.Replay(cfg, stored)
+	replayed := tablet.Replayed{Log: stored}
+	if replay {
+		replayed, err = tablet.Replay(cfg, stored)
+	}
+	if replayed.Refused > 0 {
+		c.repairs.corruptFound += replayed.Refused
+		c.repairs.lostAtStart += replayed.Refused
+		c.log.Warn("writes from before the crash are lost: they need damaged records, and the tablet has no other replica", "tablet", p.id, "records", replayed.Refused)
+	}
+	var g *tablet.Group
+	if err == nil {
+		g, err = tablet.Open(cfg, replayed.Log, c.now.Mono)
+	}
 	if errors.Is(err, tablet.ErrRemoved) { // the node stopped before it deleted the replica
 		d, _, err := tablet.StoredDescriptor(c.store, p.id)
 		if err != nil {
@@ -139,15 +154,6 @@ func (c *Core) openGroup(p *tabletState, stored kv.Group) error {
 		c.log.Debug("replica removed", "tablet", p.id)
 		return c.write(tablet.Erase(c.store, p.id, cfg.Machine, d.NextID-1))
 	}
-	if err != nil {
-		return err
-	}
-	if replayed.Refused > 0 {
-		c.repairs.corruptFound += replayed.Refused
-		c.repairs.lostAtStart += replayed.Refused
-		c.log.Warn("writes from before the crash are lost: they need damaged records, and the tablet has no other replica", "tablet", p.id, "records", replayed.Refused)
-	}
-	g, err := tablet.Open(cfg, replayed.Log, c.now.Mono)
 	if err != nil {
 		return err
 	}

@@ -82,9 +82,11 @@ func (n *Node) reclaimSpace() {
 			return
 		}
 		var data int64
-		if !n.worker.do(n.ctx, func(c *core.Core) { data = c.ReplicaBytes() }) {
+		var uncounted bool
+		if !n.worker.do(n.ctx, func(c *core.Core) { data, uncounted = c.ReplicaBytes(), core.HasUncountedData(c) }) {
 			return
 		}
+		n.store.SetUncounted(uncounted)
 		if err := reclaim(n.ctx, data); err != nil && n.ctx.Err() == nil && n.store.Err() == nil {
 			n.log.Warn("the space of deleted data could not be freed", "error", err)
 		}

@@ -80,7 +80,7 @@ func (t *Transport) DialSeed(ctx context.Context, addr string) (Peer, error) {
 	defer cancel()
 	defer context.AfterFunc(t.ctx, cancel)()
 
-	c, err := t.connect(ctx, addr, ident.NodeID{})
+	c, err := t.connect(ctx, addr, ident.NodeID{}, time.Time{})
 	if duplicate, ok := errors.AsType[*duplicateError](err); ok {
 		c, err = t.connTo(duplicate.id)
 	}
@@ -104,8 +104,10 @@ func (t *Transport) DialSeed(ctx context.Context, addr string) (Peer, error) {
 func (t *Transport) maintain(ctx context.Context, l *link) {
 	wait := backoff{least: t.cfg.BackoffMin, most: t.cfg.BackoffMax}
 	var said string
+	var tried time.Time // the beginning of the last attempt since there was a connection
 	for ctx.Err() == nil {
 		if c := t.connOf(l); c != nil {
+			tried = time.Time{}
 			if !c.peer.Dialled {
 				t.learnAddress(t.addrOf(l))
 			}
@@ -132,8 +134,9 @@ func (t *Transport) maintain(ctx context.Context, l *link) {
 		if ctx.Err() != nil || t.connOf(l) != nil {
 			continue // the other node has connected first
 		}
-		addr := t.addrOf(l)
-		c, err := t.connect(ctx, addr, l.id)
+		addr, began := t.addrOf(l), time.Now()
+		c, err := t.connect(ctx, addr, l.id, tried)
+		tried = began
 		switch {
 		case err == nil && ctx.Err() != nil:
 			c.close(ErrDropped)
@@ -150,13 +153,15 @@ func (t *Transport) maintain(ctx context.Context, l *link) {
 }
 
 // connect dials an address and performs the handshake. It returns a duplicateError if another connection to the same
-// node is kept.
-func (t *Transport) connect(ctx context.Context, addr string, want ident.NodeID) (*conn, error) {
-	nc, remembered, err := t.dial(ctx, addr)
+// node is kept. For since, see resolve.
+func (t *Transport) connect(ctx context.Context, addr string, want ident.NodeID, since time.Time) (*conn, error) {
+	d, err := t.dial(ctx, addr, since)
 	if err != nil {
 		return nil, err
 	}
-	c, err := t.handshake(ctx, t.cfg.Loop.Adopt(nc), dialler, target{want, remembered})
+	c, err := t.handshake(ctx, t.cfg.Loop.Adopt(d.nc), dialler, target{want, d.remembered})
+	_, duplicate := errors.AsType[*duplicateError](err)
+	t.names.rank(d.name, d.address, err == nil || duplicate)
 	if err != nil {
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)

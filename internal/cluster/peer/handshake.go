@@ -21,7 +21,7 @@ func (e *duplicateError) Error() string {
 // target is the node that a dialler expects.
 type target struct {
 	id ident.NodeID // zero for any node
-	// remembered is set if the address comes from an earlier lookup. Another node there gets no greeting, from which it would
+	// remembered is set if no recent lookup has confirmed the address. Another node there gets no greeting, from which it would
 	// conclude that it has lost its disk.
 	remembered bool
 }

@@ -31,8 +31,9 @@ type names struct {
 
 // host is what is known of one name. names.mu guards it.
 type host struct {
-	addresses []string // the one that has worked last comes first
-	running   *lookup  // nil if there is none
+	addresses []string  // the one that has worked last comes first, and the one that has failed last comes last
+	answered  time.Time // when a lookup has last succeeded
+	running   *lookup   // nil if there is none
 }
 
 // lookup is one question to the resolver.
@@ -49,26 +50,31 @@ func splitName(addr string) (name, port string, isName bool) {
 	return name, port, err == nil && name != "" && noIP != nil
 }
 
-// dial opens a connection to an address. If its host is a name, each of its addresses gets Settings.DialTimeout. remembered
-// reports whether these come from an earlier lookup.
-func (t *Transport) dial(ctx context.Context, addr string) (nc net.Conn, remembered bool, err error) {
+// dialled is a connection before its handshake.
+type dialled struct {
+	nc            net.Conn
+	name, address string // empty if the host is no name
+	remembered    bool   // no recent lookup has confirmed the address
+}
+
+// dial opens a connection to an address. If its host is a name, each of its addresses gets Settings.DialTimeout. For since, see resolve.
+func (t *Transport) dial(ctx context.Context, addr string, since time.Time) (dialled, error) {
 	name, port, isName := splitName(addr)
 	if !isName {
-		nc, err = t.dialAddress(ctx, addr)
-		return nc, false, err
+		nc, err := t.dialAddress(ctx, addr)
+		return dialled{nc: nc}, err
 	}
-	addresses, remembered, err := t.resolve(ctx, name)
+	addresses, remembered, err := t.resolve(ctx, name, since)
 	for _, address := range addresses {
 		nc, failure := t.dialAddress(ctx, net.JoinHostPort(address, port))
 		if failure == nil {
-			t.names.prefer(name, address)
-			return nc, remembered, nil
+			return dialled{nc, name, address, remembered}, nil
 		}
 		if err == nil {
 			err = failure
 		}
 	}
-	return nil, false, err
+	return dialled{}, err
 }
 
 func (t *Transport) dialAddress(ctx context.Context, addr string) (net.Conn, error) {
@@ -78,8 +84,9 @@ func (t *Transport) dialAddress(ctx context.Context, addr string) (net.Conn, err
 }
 
 // resolve returns at least one address of a name, or an error. It returns the last answer if the lookup is slow or fails, and
-// otherwise waits for the lookup.
-func (t *Transport) resolve(ctx context.Context, name string) (addresses []string, remembered bool, err error) {
+// otherwise waits for the lookup. That answer counts as remembered unless it came after since, which is the beginning of the caller's
+// last failed attempt, or zero if there is none.
+func (t *Transport) resolve(ctx context.Context, name string, since time.Time) (addresses []string, remembered bool, err error) {
 	h, l := t.lookUp(name)
 	slow := time.NewTimer(time.Until(l.began.Add(headStart)))
 	defer slow.Stop()
@@ -88,12 +95,12 @@ func (t *Transport) resolve(ctx context.Context, name string) (addresses []strin
 		case <-ctx.Done():
 			return nil, false, context.Cause(ctx)
 		case <-slow.C:
-			if addresses := t.names.addressesOf(h); len(addresses) > 0 {
-				return addresses, true, nil
+			if addresses, recent := t.names.addressesOf(h, since); len(addresses) > 0 {
+				return addresses, !recent, nil
 			}
 		case <-l.done:
-			if addresses := t.names.addressesOf(h); len(addresses) > 0 {
-				return addresses, l.err != nil, nil
+			if addresses, recent := t.names.addressesOf(h, since); len(addresses) > 0 {
+				return addresses, l.err != nil && !recent, nil
 			}
 			return nil, false, &net.OpError{Op: "dial", Net: "tcp", Err: l.err}
 		}
@@ -141,28 +148,33 @@ func (n *names) finish(h *host, addresses []string, err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if failure, ok := errors.AsType[*net.DNSError](err); err == nil || ok && failure.IsNotFound {
-		if len(h.addresses) > 0 {
-			addresses = withFirst(addresses, h.addresses[0])
+		for _, known := range slices.Backward(h.addresses) { // they keep their order
+			addresses = withFirst(addresses, known)
 		}
-		h.addresses = addresses[:min(len(addresses), maxAddresses)]
+		h.addresses, h.answered = addresses[:min(len(addresses), maxAddresses)], time.Now()
 	}
 	h.running.err = err
 	close(h.running.done)
 	h.running = nil
 }
 
-func (n *names) addressesOf(h *host) []string {
+// addressesOf returns the last answer, and whether it came after since. It never came after the zero time.
+func (n *names) addressesOf(h *host, since time.Time) (addresses []string, recent bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return h.addresses
+	return h.addresses, !since.IsZero() && h.answered.After(since)
 }
 
-// prefer notes that an address of a name has worked.
-func (n *names) prefer(name, address string) {
+// rank moves an address of a name to the front if its handshake has worked, and otherwise to the end.
+func (n *names) rank(name, address string, worked bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if h := n.hosts[name]; h != nil {
-		h.addresses = withFirst(h.addresses, address)
+	h := n.hosts[name]
+	if h == nil || !slices.Contains(h.addresses, address) {
+		return
+	}
+	if h.addresses = withFirst(h.addresses, address); !worked {
+		h.addresses = slices.Concat(h.addresses[1:], h.addresses[:1])
 	}
 }
 

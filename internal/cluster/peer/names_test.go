@@ -135,3 +135,36 @@ func TestAnotherNodeAtARememberedAddressIsNotGreeted(t *testing.T) {
 		}
 	})
 }
+
+// A node has lost its disk, and returns under its name. Only a greeting tells it that it must not begin an empty cluster.
+func TestASlowLookupConfirmsAnAddress(t *testing.T) {
+	for _, delay := range []time.Duration{2 * headStart, secondServer} {
+		synctest.Test(t, func(t *testing.T) {
+			s := &nameServers{delay: delay, addresses: []string{"192.0.2.2"}}
+			p, a, b := openNamed(t, s)
+			a.SetPeer(b.ID(), "b:1")
+			connectsWithin(t, a, delay+headStart)
+			if err := b.Close(); err != nil {
+				t.Fatal(err)
+			}
+			var greeted atomic.Bool
+			openPiped(t, p, ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)), b.addr, func(cfg *Config) {
+				cfg.Check = func(Peer) error { greeted.Store(true); return nil }
+			})
+			if time.Sleep(delay + 3*time.Second); !greeted.Load() {
+				t.Errorf("lookups take %v, and the node was not greeted", delay)
+			}
+		})
+	}
+}
+
+// The first addresses of a name accept connections, but belong to this node itself and to a third one.
+func TestAnAddressWhoseHandshakeFailsComesLast(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, a, b := openNamed(t, &nameServers{addresses: []string{"192.0.2.1", "192.0.2.3", "192.0.2.2"}})
+		openPiped(t, p, ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)), "192.0.2.3:1")
+		a.SetPeer(b.ID(), "b:1")
+		a.next(t, "refused")
+		connectsWithin(t, a, 3*time.Second)
+	})
+}

@@ -1,7 +1,6 @@
 package tablet
 
 import (
-	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -70,13 +69,19 @@ func (g *Group) planCorrupt(now time.Duration) (step Step, why string, ok bool) 
 	return Stuck, "stored data is damaged, and no other replica is there to mend it from", true
 }
 
-// Corruption returns the first damage that this replica has found, or nil.
+// Corruption returns the first damage that this replica has found, or nil. Damage that cannot pass takes the place of damage that may.
 func (g *Group) Corruption() error { return g.corruption.err }
 
-// DamageMayPass reports whether Scrub would find the damage of g again while it lasts. It does not if the replica differs from the others,
-// or if its log is damaged.
-func DamageMayPass(g *Group) bool {
-	return !g.corruption.lostLog && !errors.Is(g.corruption.err, ErrDiverged)
+// DamageMayPass reports whether Scrub would find this damage again while it lasts. It reads no log, and misses records that are absent,
+// malformed, or differ from those of the other replicas. So only the store's failure to read the state counts.
+func DamageMayPass(err error) bool {
+	return errors.Is(err, kv.ErrUnreadable) && !errors.Is(err, errLog)
+}
+
+func (c *corruption) note(err error) {
+	if c.err == nil || DamageMayPass(c.err) && !DamageMayPass(err) {
+		c.err = err
+	}
 }
 
 // Stuck reports whether damage prevents this replica from applying its log.
@@ -115,8 +120,8 @@ func (g *Group) mustCheckWrites() bool {
 // NoteCorruption records that this replica has found damage.
 func (g *Group) NoteCorruption(err error) {
 	g.corruptCount++
-	if g.corruption.err == nil && !g.OnlyReplica() {
-		g.corruption.err = err
+	if g.corruption.err != nil || !g.OnlyReplica() {
+		g.corruption.note(err)
 	}
 }
 
@@ -128,7 +133,8 @@ func (g *Group) CorruptCount() uint64 { return g.corruptCount }
 func (g *Group) stopApplying(l *lane, done int, cause error) error {
 	g.corruptCount++
 	// Even if it is the only replica by now: a former one may help.
-	g.corruption.err, g.corruption.stuck = cmp.Or(g.corruption.err, cause), true
+	g.corruption.note(cause)
+	g.corruption.stuck = true
 	if err := g.restoreHead(); err != nil {
 		return fmt.Errorf("tablet %d: %w, after %w", g.cfg.Tablet, err, cause)
 	}

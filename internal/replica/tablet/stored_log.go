@@ -1,7 +1,6 @@
 package tablet
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 
@@ -82,7 +81,7 @@ func readAhead(g *Group) error {
 		l.ahead, err = l.read(from, l.tailStart()+1, maxApplyPerTurn)
 		if errors.Is(err, kv.ErrCorrupt) {
 			g.corruptCount++
-			g.corruption.err = cmp.Or(g.corruption.err, fmt.Errorf("%w beyond entry %d: %w", errLog, from-1, err))
+			g.corruption.note(fmt.Errorf("%w beyond entry %d: %w", errLog, from-1, err))
 			g.corruption.stuck, g.corruption.lostLog = true, true
 			g.Abandon()
 		} else if err != nil {

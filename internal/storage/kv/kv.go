@@ -32,6 +32,9 @@ var ErrStaleVersion = errors.New("kv: a later write has changed the data")
 // ErrCorrupt is wrapped by errors about damaged data on disk.
 var ErrCorrupt = errors.New("kv: stored data is corrupt")
 
+// ErrUnreadable is the kind of ErrCorrupt for data that the store itself cannot read. A scan finds such damage again while it lasts.
+var ErrUnreadable = fmt.Errorf("%w", ErrCorrupt)
+
 // ErrInvalid is wrapped by the error of Apply for a Write that exceeds a limit or does not fit the log, for example
 // because of a gap or a truncated entry. Nothing of the Write was applied, and the store continues to work.
 var ErrInvalid = errors.New("kv: the write is invalid")

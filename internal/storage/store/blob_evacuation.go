@@ -31,6 +31,12 @@ func (s *Store) evacuate(ctx context.Context) error {
 		return nil
 	}
 	blocker.pause = evacuationPause
+	if err := s.verifyBlob(blocker.path); err == nil { // the disk's error has passed
+		s.forgetDamage(blocker.path)
+		s.separation.rewrites.blockedBy.CompareAndSwap(blocker, nil)
+		s.cfg.Logger.Info("a damaged file can be read again", "path", blocker.path)
+		return nil
+	}
 	levels, err := s.db.SSTables()
 	if err != nil {
 		return readError("list the tables", err)

@@ -48,14 +48,14 @@ func (f blobFile) ReadAt(p []byte, offset int64) (int, error) {
 	return len(p), nil
 }
 
-// blobError returns err unless it means damage. Damage is recorded, and its error wraps only kv.ErrCorrupt: Pebble would recognise the
+// blobError returns err unless it means damage. Damage is recorded, and its error wraps only kv.ErrUnreadable: Pebble would recognise the
 // cause.
 func (s *Store) blobError(path string, err error) error {
 	if !isDamage(err) && !errors.Is(err, iofs.ErrNotExist) {
 		return err
 	}
 	s.damagedFile(path, err)
-	return fmt.Errorf("%w: blob file %s: %s", kv.ErrCorrupt, s.bareFS.PathBase(path), err.Error())
+	return fmt.Errorf("%w: blob file %s: %s", kv.ErrUnreadable, s.bareFS.PathBase(path), err.Error())
 }
 
 // verifyBlob reads a whole blob file. The error wraps kv.ErrCorrupt if it is damaged.

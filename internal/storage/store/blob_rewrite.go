@@ -14,8 +14,8 @@ import (
 //
 // Pebble 2.1 does not recover from a rewrite that cannot read its input: it never releases that file, and panics when it deletes it. So
 // the store verifies the input when Pebble creates the output, which is the last step that can fail without harm. Pebble would also choose
-// the same file again at once. So damage blocks all rewrites until the damaged file is deleted. Meanwhile no values are separated, and
-// compactions empty the blob files (blob_evacuation.go).
+// the same file again at once. So damage blocks all rewrites until the damaged file is deleted or readable again. Meanwhile no values are
+// separated, and compactions empty the blob files (blob_evacuation.go).
 
 const (
 	// maxBlobGarbage is the share of garbage in all blob files above which they are rewritten.

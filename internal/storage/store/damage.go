@@ -44,7 +44,7 @@ func (d *damage) paused(path string) bool {
 	return tried && time.Since(at) < mendPause
 }
 
-// forget forgets a file that is deleted, and reports whether it was damaged.
+// forget forgets a file that is deleted or readable again, and reports whether it was damaged.
 func (d *damage) forget(path string) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()

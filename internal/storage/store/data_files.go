@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	iofs "io/fs"
@@ -72,8 +73,8 @@ func (s *Store) listDataFiles() (files []dataFile, err error) {
 // compactions would move their values back into tables.
 func (s *Store) adoptDataFiles(files []dataFile) error {
 	for _, f := range files {
-		if err := s.adopt(f); err != nil {
-			return err
+		if err := s.adopt(f); err != nil || s.Err() != nil {
+			return cmp.Or(s.Err(), err)
 		}
 		if isBlobFile(f.path) {
 			s.separation.allowed.Store(true)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"slices"
 )
 
 // Checkpoint takes a checkpoint immediately.
@@ -71,3 +72,15 @@ func (s *Store) JournalBytes() uint64 { return s.journal.Stats().Live }
 
 // GetFiltered reads a key from Pebble as Get does while most keys are absent.
 func (s *Store) GetFiltered(key []byte) ([]byte, error) { return getFiltered(s.db, key, math.MaxInt) }
+
+// OwnSizes returns the sum of ownSize for all tables, and their number.
+func (s *Store) OwnSizes() (sum int64, tables int, err error) {
+	levels, err := s.db.SSTables()
+	for _, t := range slices.Concat(levels...) {
+		sum, tables = sum+ownSize(&t), tables+1
+	}
+	return sum, tables, err
+}
+
+// CheckpointAsked reports whether the effort of derived changes calls for a checkpoint.
+func (s *Store) CheckpointAsked() bool { return s.derived.effort.Load() >= int64(maxEffort) }

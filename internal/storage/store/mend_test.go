@@ -6,9 +6,12 @@ import (
 	"log/slog"
 	"strings"
 	"sync"
+	"sync/atomic"
+	"syscall"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/quorddb/quord/internal/storage/kv"
 	"github.com/quorddb/quord/internal/storage/store"
@@ -88,4 +91,91 @@ func TestAStartAcceptsFilesThatWereFoundLost(t *testing.T) {
 			b.wantIntact()
 		})
 	}
+}
+
+// After a failed write or sync, nobody knows what the disk holds.
+func TestAFailedMendStopsTheStore(t *testing.T) {
+	for name, kind := range map[string]errorfs.OpKind{"write": errorfs.OpFileWriteAt, "sync": errorfs.OpFileSync} {
+		t.Run(name, func(t *testing.T) {
+			b := newBlobStore(t)
+			b.must(b.Close())
+			var failures atomic.Int64
+			cfg := b.cfg
+			cfg.FS = errorfs.Wrap(b.disk, errorfs.InjectorFunc(func(op errorfs.Op) error {
+				if op.Kind == kind && op.Path == b.path {
+					failures.Add(1)
+					return syscall.EIO
+				}
+				return nil
+			}))
+			s, err := store.Open(cfg)
+			b.must(err)
+			b.flip(10)
+			for range 2 {
+				_, _ = s.Get(blobKey(0)) // the page cache may hold the mended sector
+			}
+			if !errors.Is(s.Err(), kv.ErrFailed) || failures.Load() != 1 {
+				t.Errorf("after %d failures, the store's error is %v", failures.Load(), s.Err())
+			}
+			_ = s.Close() // it has failed
+			b.cut(b.path, b.size-100)
+			if _, err := store.Open(cfg); !errors.Is(err, kv.ErrFailed) {
+				t.Fatalf("the start: %v", err)
+			}
+			b.open()
+		})
+	}
+}
+
+func TestAFailedSyncOfAMarkStopsTheStore(t *testing.T) {
+	b := newBlobStore(t)
+	b.cfg.FS = errorfs.Wrap(b.disk, errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if op.Kind == errorfs.OpFileSync && strings.HasSuffix(op.Path, ".damaged") {
+			return syscall.EIO
+		}
+		return nil
+	}))
+	b.reopen()
+	b.cut(b.path, 0)
+	if _, err := b.Get(blobKey(0)); !errors.Is(err, kv.ErrUnreadable) || !errors.Is(b.Err(), kv.ErrFailed) {
+		t.Errorf("the read: %v; the store: %v", err, b.Err())
+	}
+	_ = b.Close() // it has failed
+	b.cfg.FS = b.disk
+	b.open()
+}
+
+// The parity confirms all sectors of a file that has grown. It must keep its mark all the same, or the second start would refuse it.
+func TestAFileThatHasGrownKeepsItsMark(t *testing.T) {
+	b := newBlobStore(t)
+	b.reopen()
+	f, err := b.mem.OpenReadWrite(b.path, vfs.WriteCategoryUnspecified)
+	b.must(err)
+	_, err = f.WriteAt(make([]byte, 100), b.size)
+	b.must(errors.Join(err, f.Close()))
+	if b.damagedKeys() == 0 {
+		t.Fatal("the file is not damaged: this shows nothing")
+	}
+	b.reopen()
+	b.reopen()
+}
+
+// Otherwise only an evacuation would let the rewrites go on, and that needs an eighth of the disk.
+func TestRewritesGoOnWhenAnErrorHasPassed(t *testing.T) {
+	b := newBlobStore(t)
+	low := &smallDisk{bare: vfs.NewMem(), total: 1 << 40}
+	low.filler.Store(low.total * 9 / 10)
+	b.cfg.FS = sizedFS{b.disk, low}
+	b.reopen()
+	b.disk.MarkBad(b.path, b.size*3/4)
+	b.deleteBelow(blobKeys / 2)
+	b.must(b.CompactAll(t.Context()))
+	b.await("the refusal of the rewrite", func() bool { return !b.Separates() })
+	b.disk.Heal()
+	b.must(b.Reclaim(t.Context(), b.size))
+	if marks := filesOf(t, b.disk, ".damaged"); !b.Separates() || len(marks) > 0 {
+		t.Errorf("the rewrites are blocked, or the file is marked: %v", marks)
+	}
+	b.awaitRemoval()
+	b.wantIntact()
 }

@@ -1,8 +1,12 @@
 package store
 
 // CheckpointSoon has the derived changes moved to Pebble in the background. Otherwise the next change of a group's members would write
-// those of the group to the journal, within Apply.
-func (s *Store) CheckpointSoon() { s.Evaluated(maxEffort) }
+// those of the group to the journal, within Apply. It does nothing if the checkpoint might fill the disk.
+func (s *Store) CheckpointSoon() {
+	if s.checkpointBytes() <= s.space.room.usable() {
+		s.Evaluated(maxEffort)
+	}
+}
 
 // Withheld returns about how many bytes the next change of a group's members would write. A key counts as often as it was changed.
 // checkpoints is the number of those that have ended since the store was opened.

@@ -96,9 +96,12 @@ func (s *Store) measure() int64 {
 	return s.space.room.usable()
 }
 
+// checkpointBytes returns about how much a checkpoint would write now.
+func (s *Store) checkpointBytes() int64 { return s.memtables.Load().batchBytes() + s.entryBytes.Load() }
+
 // checkpointIfRoom takes a checkpoint unless it might fill the disk, and reports whether it has.
 func (s *Store) checkpointIfRoom() (bool, error) {
-	if needs := s.memtables.Load().batchBytes() + s.entryBytes.Load(); needs > s.measure() {
+	if needs := s.checkpointBytes(); needs > s.measure() {
 		s.space.postpone(needs)
 		return false, nil
 	}

@@ -172,3 +172,66 @@ func TestDeletedCollectionsLeaveLittleGarbage(t *testing.T) {
 		t.Errorf("%d MiB of data take %d MiB", data>>20, got>>20)
 	}
 }
+
+// A small table with the first and the last key must not count as large as the whole store, or no slice would fit on a full one.
+func TestAWideTableCountsItsOwnSize(t *testing.T) {
+	b := newBlobStore(t)
+	apply(t, b.Store, kv.Write{State: []kv.Op{{Kind: kv.Set, Key: blobKey(0)}, {Kind: kv.Set, Key: blobKey(blobKeys)}}})
+	b.must(b.Checkpoint())
+	if sum, tables, err := b.OwnSizes(); err != nil || tables < 2 || sum < b.size || sum > b.size*5/4 {
+		t.Errorf("%d tables with %d bytes of values count %d bytes: %v", tables, b.size, sum, err)
+	}
+}
+
+// A compaction also writes what the caller does not count as live data. It must wait, and go on when that is gone.
+func TestStepsCountWhatTheCallerDoesNot(t *testing.T) {
+	const keys, size = 3000, 600
+	for _, holder := range []string{"a snapshot", "a replica out of service"} {
+		t.Run(holder, func(t *testing.T) {
+			d := newSmallDisk(t, 64<<20, 0)
+			for i := range keys {
+				d.set(fmt.Sprintf("key%04d", i), size)
+			}
+			d.must(d.CompactAll(t.Context()))
+			d.must(d.Reclaim(t.Context(), keys*size))
+			flush := func() {
+				apply(t, d.Store, kv.Write{State: []kv.Op{{Kind: kv.DeleteRange, Key: []byte("key"), Value: []byte("kez")}}})
+			}
+			release := func() { flush(); d.SetUncounted(false) }
+			if holder == "a snapshot" {
+				snapshot, err := d.Snapshot()
+				d.must(err)
+				release = func() { d.must(snapshot.Close()) }
+				flush()
+			} else {
+				d.SetUncounted(true)
+				d.set("key0000", size)
+				d.set(fmt.Sprint("key", keys-1), size)
+			}
+			d.filler.Store(d.free() - 400<<10)
+			d.must(d.Reclaim(t.Context(), 0))
+			release()
+			d.await("the return of space", func() bool {
+				d.must(d.Reclaim(t.Context(), 0))
+				return d.TableBytes() < keys*size/2
+			})
+		})
+	}
+}
+
+// A low disk asks for a checkpoint in order to truncate logs. One that fills the disk would end a node that still serves reads.
+func TestCheckpointSoonWaitsForRoom(t *testing.T) {
+	d := newSmallDisk(t, 64<<20, 0)
+	apply(t, d.Store, kv.Write{
+		State:   []kv.Op{{Kind: kv.Set, Key: []byte("key"), Value: d.value(400 << 10)}, {Kind: kv.Set, Key: []byte("head")}},
+		Derived: []kv.Derived{{Group: 1, To: 2}},
+	})
+	d.filler.Store(d.free() - 300<<10)
+	defer d.filler.Store(0)
+	_, _, err := d.DiskSpace()
+	d.must(err)
+	d.CheckpointSoon()
+	if d.CheckpointAsked() || d.Backlog() == 0 || d.Err() != nil {
+		t.Errorf("the checkpoint has begun: %v", d.Err())
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"reflect"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -88,20 +89,31 @@ func (s *Store) sliceFits(lower, upper []byte, current bool) (bool, error) {
 	}
 	size := func(t *pebble.SSTableInfo) int64 { return int64(t.Size) }
 	if s.copiesValues() {
-		size = func(t *pebble.SSTableInfo) int64 { return int64(s.sizeWithValues(t)) }
+		size = ownSize
 	}
 	needs := largestStep(levels, bounds{lower, upper}, size)
-	if current && needs > usable { // a compaction writes only the live data
+	if current && needs > usable { // a compaction writes only the live data, and what snapshots keep
 		live, truncated := s.logBytes()
-		if bytes.Compare(upper, []byte{statePrefix}) <= 0 {
+		pinned := s.hasSnapshots()
+		if !pinned && bytes.Compare(upper, []byte{statePrefix}) <= 0 {
 			needs = min(needs, max(needs-truncated, live))
 		}
-		needs = min(needs, s.space.data+live)
+		if !pinned && !s.space.uncounted {
+			needs = min(needs, s.space.data+live)
+		} else if needs > usable {
+			s.space.awaitsCount = true
+		}
 	}
 	if needs > usable {
 		s.space.postpone(needs)
 	}
 	return needs <= usable, nil
+}
+
+func (s *Store) hasSnapshots() bool {
+	s.snapMu.Lock()
+	defer s.snapMu.Unlock()
+	return len(s.snapshots) > 0
 }
 
 // bounds is a range of Pebble's keys, with both ends.
@@ -167,7 +179,17 @@ func (s *Store) logBytes() (live, truncated int64) {
 	return live, max(all-live, 0)
 }
 
-// sizeWithValues returns about the size of a table and of its values in blob files, which a compaction may copy too.
+// ownSize returns about the size of a table and of its values in blob files, which a compaction may copy too. Pebble 2.1 lists the
+// sizes of these values, but does not export them.
+func ownSize(t *pebble.SSTableInfo) int64 {
+	size, references := t.Size, reflect.ValueOf(&t.TableInfo).Elem().FieldByName("blobReferences")
+	for i := range references.Len() {
+		size += references.Index(i).FieldByName("EstimatedPhysicalSize").Uint()
+	}
+	return int64(size)
+}
+
+// sizeWithValues is like ownSize, but includes the parts of other tables in the same range of keys.
 func (s *Store) sizeWithValues(t *pebble.SSTableInfo) uint64 {
 	size, err := s.db.EstimateDiskUsage(t.Smallest.UserKey, t.Largest.UserKey)
 	if err != nil { // the compaction reports the damage

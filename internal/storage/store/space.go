@@ -33,15 +33,17 @@ const (
 
 // space is what Reclaim remembers between its calls.
 type space struct {
-	room      room // for any goroutine
-	hidden    hiddenGarbage
-	data      int64  // the size of the data at the last call
-	awaited   int64  // the least room that a postponed step needs, or 0
-	journaled uint64 // written by the journal, at the last compaction
-	peak      int64  // the largest size of the data since the last compaction
-	compacted int64  // the size of the tables after it
-	written   uint64 // by the journal, at the last call
-	waited    int    // number of calls in a row that have found a compaction due
+	room        room // for any goroutine
+	hidden      hiddenGarbage
+	data        int64  // the size of the data at the last call
+	awaited     int64  // the least room that a postponed step needs, or 0
+	journaled   uint64 // written by the journal, at the last compaction
+	peak        int64  // the largest size of the data since the last compaction
+	compacted   int64  // the size of the tables after it
+	written     uint64 // by the journal, at the last call
+	waited      int    // number of calls in a row that have found a compaction due
+	uncounted   bool   // see SetUncounted
+	awaitsCount bool   // a postponed step may fit once no data is uncounted, and no snapshot is open
 }
 
 // due reports whether a compaction is worth its cost now.
@@ -105,6 +107,9 @@ func (s *Store) Reclaim(ctx context.Context, data int64) error {
 	return s.trimJournal()
 }
 
+// SetUncounted tells whether the store holds live data that the size for Reclaim and Tidy leaves out. Only their goroutine may call it.
+func (s *Store) SetUncounted(uncounted bool) { s.space.uncounted = uncounted }
+
 // Checkpointed returns a channel that has a value after writes have caused a checkpoint. The caller should then call Tidy.
 func (s *Store) Checkpointed() <-chan struct{} { return s.checkpointer.taken }
 
@@ -131,12 +136,13 @@ func (s *Store) freeGarbage(ctx context.Context, data int64, quiet, due bool) er
 			return err
 		}
 	}
+	due = due || p.awaitsCount && !p.uncounted && !s.hasSnapshots()
 	if !due && (p.awaited == 0 || usable < p.awaited) && (!low || !s.mayHaveGarbage()) {
 		return s.uncover(ctx, quiet)
 	}
 	s.separation.rewrites.reclaiming.Store(true)
 	s.separation.rewrites.awaited.Store(0) // Pebble may choose a smaller file next
-	p.awaited, p.journaled = 0, s.journal.Stats().Written
+	p.awaited, p.awaitsCount, p.journaled = 0, false, s.journal.Stats().Written
 	err := s.compactSpan(ctx, []byte{0}, []byte{0xff})
 	p.peak, p.compacted, p.waited = data, s.tableBytes(), 0 // also after an error: a damaged table would stop the next one too
 	if err != nil || !low {

@@ -53,11 +53,19 @@ func (s *Store) markDamaged(table string) {
 		return
 	}
 	f, err := s.bareFS.Create(markName(table), vfs.WriteCategoryUnspecified)
-	if err == nil {
-		err = errors.Join(f.Sync(), f.Close(), journal.SyncDir(s.cfg.FS, s.cfg.Dir))
-	}
 	if err != nil {
 		s.cfg.Logger.Warn("the next start may refuse a damaged table", "path", table, "cause", err)
+		return
+	}
+	if err := errors.Join(f.Sync(), f.Close(), journal.SyncDir(s.cfg.FS, s.cfg.Dir)); err != nil {
+		_ = s.fail("sync "+markName(table), err) // the next caller of the store gets it
+	}
+}
+
+// forgetDamage forgets that a file was damaged, and removes its mark.
+func (s *Store) forgetDamage(path string) {
+	if s.damage.forget(path) {
+		_ = s.bareFS.Remove(markName(path)) // the next Open removes what is left
 	}
 }
 
@@ -76,9 +84,7 @@ func (s *Store) saveParity(table string, p *parity) {
 // Remove implements vfs.FS. A parity goes with its table.
 func (fs watchedFS) Remove(name string) error {
 	fs.store.separation.rewrites.removed(name)
-	if fs.store.damage.forget(name) {
-		_ = fs.FS.Remove(markName(name)) // the next Open removes what is left
-	}
+	fs.store.forgetDamage(name)
 	if isDataFile(name) && fs.store.cfg.Vital != "" {
 		_ = fs.FS.Remove(parityName(name)) // there may be none, and the next Open removes what is left
 	}
@@ -120,8 +126,12 @@ func (s *Store) mendVital(files []dataFile) error {
 		}
 		if f.marked || f.vital || small {
 			intact := s.mendAndReport(f)
-			needed[s.bareFS.PathBase(markName(f.path))] = !intact
+			info, err := s.bareFS.Stat(f.path) // the parity does not notice that a file has grown
+			needed[s.bareFS.PathBase(markName(f.path))] = !intact || err != nil || info.Size() != f.size
 		}
+	}
+	if err := s.Err(); err != nil {
+		return err
 	}
 	for _, name := range names {
 		isParity := strings.HasSuffix(name, paritySuffix) || strings.HasSuffix(name, blobParitySuffix)
@@ -135,7 +145,7 @@ func (s *Store) mendVital(files []dataFile) error {
 // mendAndReport mends a file if it is damaged, and logs the result. It reports whether the parity confirms the whole file now.
 func (s *Store) mendAndReport(f dataFile) (intact bool) {
 	p := s.loadParity(f.path, f.size)
-	if p == nil {
+	if p == nil || s.Err() != nil { // a failed write is never retried
 		return false
 	}
 	sectors, err := s.mend(f.path, p)
@@ -153,7 +163,8 @@ func overlaps(t *pebble.SSTableInfo, lower, upper []byte) bool {
 	return bytes.Compare(t.Smallest.UserKey, upper) < 0 && bytes.Compare(t.Largest.UserKey, lower) >= 0
 }
 
-// mend overwrites the damaged sectors of a table, and returns their number. A crash meanwhile damages no other one.
+// mend overwrites the damaged sectors of a table, and returns their number. A crash meanwhile damages no other one. A failed
+// write or sync makes the store fail.
 func (s *Store) mend(table string, p *parity) (sectors int, err error) {
 	f, err := s.bareFS.Open(table)
 	if err != nil {
@@ -172,16 +183,20 @@ func (s *Store) mend(table string, p *parity) (sectors int, err error) {
 	if f, err = s.bareFS.OpenReadWrite(table, vfs.WriteCategoryUnspecified); err != nil {
 		return 0, err
 	}
+	var unread error
 	for _, offset := range slices.Sorted(maps.Keys(restored)) { // a file that was cut off grows again
 		sector := restored[offset]
-		if _, err = f.WriteAt(sector, offset); err == nil {
-			_, err = f.ReadAt(sector, offset) // a disk may fail to replace a bad sector
+		if _, err = retryIfFull(s, func() (int, error) { return f.WriteAt(sector, offset) }); err != nil {
+			break
 		}
-		if err != nil {
+		if _, unread = f.ReadAt(sector, offset); unread != nil { // a disk may fail to replace a bad sector
 			break
 		}
 	}
-	return len(restored), errors.Join(err, f.Sync(), f.Close())
+	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
+		return 0, s.fail(fmt.Sprintf("mend %s (to start without mending it, remove %s)", table, parityName(table)), err)
+	}
+	return len(restored), unread
 }
 
 // loadParity returns the parity of a table, or nil: earlier releases write none, and a power failure may cut one off.

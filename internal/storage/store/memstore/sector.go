@@ -8,7 +8,7 @@ import (
 )
 
 // errSector is returned by a read from an unreadable part of the disk.
-var errSector = fmt.Errorf("memstore: the disk cannot read a sector: %w", kv.ErrCorrupt)
+var errSector = fmt.Errorf("memstore: the disk cannot read a sector: %w", kv.ErrUnreadable)
 
 // MarkBad makes the part of the disk unreadable that holds the next n keys from key on, below upper. It returns the
 // number of affected keys. A rewritten value can be read again, but a scan still fails there until the range is
