@@ -35,11 +35,22 @@ func TestLongValuesGoToBlobFiles(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	aside := t.TempDir()
+	moveParities := func(from, to string) {
+		for _, name := range files {
+			parity := filepath.Base(name) + "-parity"
+			if err := os.Rename(filepath.Join(from, parity), filepath.Join(to, parity)); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	moveParities(filepath.Join(m.dir, storeDir), aside) // or the read would mend its file
 	m.start()
 	if reply, err := m.client().do("GET", "key"); !strings.Contains(reply, "no other replica") {
 		t.Errorf("a damaged value reads as %.100q, %v", reply, err)
 	}
 	m.stop()
+	moveParities(aside, filepath.Join(m.dir, storeDir))
 	m.start()
 	m.client().must(value, "GET", "key")
 }
