@@ -193,6 +193,7 @@ func TestStepsCountWhatTheCallerDoesNot(t *testing.T) {
 				d.set(fmt.Sprintf("key%04d", i), size)
 			}
 			d.must(d.CompactAll(t.Context()))
+			d.reopen() // the old tables are gone afterwards, so no room appears later
 			d.must(d.Reclaim(t.Context(), keys*size))
 			flush := func() {
 				apply(t, d.Store, kv.Write{State: []kv.Op{{Kind: kv.DeleteRange, Key: []byte("key"), Value: []byte("kez")}}})
