@@ -140,8 +140,8 @@ func (s *subscriber) Close(d centrifuge.Disconnect) error {
 	return nil
 }
 
-func (*subscriber) Name() string           { return "test" }
-func (*subscriber) AcceptProtocol() string { return "" }
+func (*subscriber) Name() string                      { return "test" }
+func (*subscriber) AcceptProtocol() string            { return "" }
 func (*subscriber) Protocol() centrifuge.ProtocolType { return centrifuge.ProtocolTypeJSON }
 
 func (*subscriber) ProtocolVersion() centrifuge.ProtocolVersion { return centrifuge.ProtocolVersion2 }
