@@ -244,7 +244,7 @@ const generated = 1200
 
 // checkedElsewhere lists the writes that leave nothing, that have a test of their own, or that share the evaluation and the form of a
 // checked one.
-var checkedElsewhere = strings.Fields(`_move _loadscript _flushscripts _attempt _settime _split _merge _droprejected _prepare _commit _finish _repeat
+var checkedElsewhere = strings.Fields(`_move _loadscript _flushscripts _attempt _role _settime _split _merge _droprejected _prepare _commit _finish _repeat
 	_setlibraries _rescue quord.store quord.writer quord.leaf quord.append bf.loadchunk function|load function|delete function|flush function|restore
 	_index _dropindexes _adoptindexes ft.create ft.alter ft.dropindex ft.aliasadd ft.aliasupdate ft.aliasdel`)
 
