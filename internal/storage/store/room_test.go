@@ -108,8 +108,8 @@ func TestALowDiskFreesOverwrittenValues(t *testing.T) {
 
 // The log for an absent node is larger than the free space when it is truncated, and no write follows.
 func TestALowDiskFreesATruncatedLog(t *testing.T) {
-	const entries = 48
-	d := newSmallDisk(t, 32<<20, 0)
+	const entries = 192
+	d := newSmallDisk(t, 128<<20, 0) // the smallest disk whose floor has room for Pebble's own compactions
 	for i := range uint64(entries) {
 		d.set(fmt.Sprint("key", i), 64<<10)
 		apply(t, d.Store, kv.Write{Log: []kv.LogOp{{Group: 1, Append: []kv.Entry{{Index: i + 1, Term: 1, Data: d.value(64 << 10)}}}}})
