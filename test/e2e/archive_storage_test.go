@@ -80,7 +80,8 @@ func TestAnArchiveUnderASupervisor(t *testing.T) {
 	}
 }
 
-// systemd takes an end by SIGHUP for a clean one. So each unit must restart always, run a node, which ignores it, or be a oneshot, which fails.
+// systemd takes an end by SIGHUP for a clean one. So each unit must restart always or after that signal, run a node, which
+// ignores it, or be a oneshot, which fails.
 func TestEveryUnitOutlastsSIGHUP(t *testing.T) {
 	root, err := cluster.Root()
 	must(t, err)
@@ -92,7 +93,8 @@ func TestEveryUnitOutlastsSIGHUP(t *testing.T) {
 		unit, err := os.ReadFile(name)
 		must(t, err)
 		has := func(text string) bool { return strings.Contains(string(unit), text) }
-		outlasts := has("\nRestart=always\n") || has("\nRestart=on-failure\n") && (has("/quord serve ") || has("\nType=oneshot\n"))
+		outlasts := has("\nRestart=always\n") || has("\nRestartForceExitStatus=SIGHUP ") ||
+			has("\nRestart=on-failure\n") && (has("/quord serve ") || has("\nType=oneshot\n"))
 		if !outlasts {
 			t.Errorf("%s stays down after SIGHUP", name)
 		}
