@@ -211,13 +211,14 @@ func TestEachStops(t *testing.T) {
 	}
 }
 
-// In any order of calls, each node receives its own messages once and in order, and late messages only from AfterSync.
+// In any order of calls, each node receives its own messages once, those of a lane in order, and late messages only from AfterSync.
 // No frame exceeds FrameSize by more than one message.
 func TestOutbox(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		const nodes = 3
 		o := NewOutbox()
 		var want, got [nodes][2][]uint64
+		var latest [nodes][2][links.Lanes]uint64
 		number := uint64(0)
 		take := func(part int) func(ident.NodeID, []byte) {
 			return func(to ident.NodeID, frame []byte) {
@@ -230,13 +231,22 @@ func TestOutbox(t *testing.T) {
 						continue
 					}
 					for _, m := range messages {
+						var n uint64
 						switch m := m.(type) {
 						case *SnapshotChunk:
-							got[i][part] = append(got[i][part], m.Seq)
+							n = m.Seq
 						case Raft:
-							got[i][part] = append(got[i][part], uint64(m.Tablet))
+							n = uint64(m.Tablet)
+						default:
+							continue
 						}
+						last := &latest[i][part][LaneOf(frame)]
+						if n <= *last || part == 1 && LaneOf(frame) != links.Short {
+							t.Fatalf("message %d follows %d in lane %d of part %d", n, *last, LaneOf(frame), part)
+						}
+						*last, got[i][part] = n, append(got[i][part], n)
 					}
+					slices.Sort(got[i][part])
 				}
 				if limit := FrameSize + 3<<20 + 64; len(frame) > limit {
 					t.Fatalf("a frame of %d bytes, the bound is %d", len(frame), limit)
