@@ -82,7 +82,7 @@ func TestTheManualGetsNoGoals(t *testing.T) {
 		r := newResults()
 		for _, s := range g.systems(options{}) {
 			for _, l := range s.Cases() {
-				r.add(s.Name(), l, measurement{perSecond: 100, cpu: 5, p99: time.Millisecond, idleCPU: 1, memory: 1})
+				r.add(s.Name(), l, measurement{perSecond: 100, cpu: 5, p99: time.Millisecond, idleCPU: 1, memory: 1, rows: []limit{{"a row", 1, 2, "ms"}}})
 			}
 		}
 		var out strings.Builder
