@@ -34,7 +34,7 @@ var soloGroups = []soloGroup{
 	{"aging", "", aging.Bind},
 	{"balance", "paper.md", labTable("balance").bind},
 	{"claims", "paper.md", labTable("claims").bind},
-	{"cold", "benchmarks.md", cold.Bind},
+	{"cold", "", cold.Bind},
 	{"day", "benchmarks.md", day.Bind},
 	{"delay", "benchmarks.md", delay.Bind},
 	{"families", "benchmarks.md", families.bind},
