@@ -42,20 +42,20 @@ func AfterEffects(reply []byte) []byte {
 	return reply
 }
 
-// MessageOf returns the message of an effect, or false if the effect is of another kind. The message aliases words.
-func MessageOf(words [][]byte) (message eval.Event, ok bool) {
+// MessageCommand returns the name of the command of an effect that is a message, or false if the effect is of another kind.
+func MessageCommand(words [][]byte) (string, bool) {
 	for _, name := range [...]string{"publish", "spublish"} {
 		if eval.EqualFold(words[0], name) {
-			return eval.Event{IsMessage: true, Name: name, Key: words[1], Payload: words[2]}, true
+			return name, true
 		}
 	}
-	return message, false
+	return "", false
 }
 
 // WithoutMessages returns the effects that are no messages.
 func WithoutMessages(effects []byte) (others []byte) {
 	for words, rest := CutEffect(effects); words != nil; words, rest = CutEffect(effects) {
-		if _, isMessage := MessageOf(words); !isMessage {
+		if _, isMessage := MessageCommand(words); !isMessage {
 			others = append(others, effects[:len(effects)-len(rest)]...)
 		}
 		effects = rest

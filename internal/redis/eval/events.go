@@ -1,6 +1,9 @@
 package eval
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // EventClasses is a set of classes of keyspace notifications, and of the channels on which they are published. A letter of CONFIG
 // SET notify-keyspace-events stands for each.
@@ -74,13 +77,23 @@ func (c EventClasses) Published() EventClasses {
 }
 
 // Event is a keyspace notification: a change of a key, with a name such as "set" or "expired". Or it is a published message:
-// then Name is that of its command, and Key is its channel.
+// then Name is that of its command. An MSET has an event for each key, so a message has no fields that would make all events larger.
 type Event struct {
-	Database  uint8
-	Name      string
-	Key       []byte
-	IsMessage bool
-	Payload   []byte // of a message
+	Database    uint8
+	IsMessage   bool
+	channelSize uint32
+	Name        string
+	Key         []byte // of a message: its channel, and then its payload
+}
+
+// NewMessage returns the event for a message of the command name. It copies channel and payload.
+func NewMessage(name string, channel, payload []byte) Event {
+	return Event{IsMessage: true, channelSize: uint32(len(channel)), Name: name, Key: slices.Concat(channel, payload)}
+}
+
+// Message returns the parts of an event that is a message.
+func (e *Event) Message() (channel, payload []byte) {
+	return e.Key[:e.channelSize:e.channelSize], e.Key[e.channelSize:]
 }
 
 // NotifyRemoval reports that elements were removed, and that the key was deleted with the last one. left is the number of elements

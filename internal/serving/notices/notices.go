@@ -95,7 +95,8 @@ func (n *Notices) PublishEvents(events statemachine.Events, slots slot.Range) *B
 	}
 	for _, e := range events {
 		if e.IsMessage {
-			n.publish(Message{Publication: pubsub.Publication{Message: pubsub.Message{Kind: kindOf(e.Name), Channel: e.Key, Payload: e.Payload}}, Awaited: true})
+			channel, payload := e.Message()
+			n.publish(Message{Publication: pubsub.Publication{Message: pubsub.Message{Kind: kindOf(e.Name), Channel: channel, Payload: payload}}, Awaited: true})
 			awaited = true
 			continue
 		}
