@@ -40,6 +40,7 @@ type fakeNode struct {
 	replicaReads atomic.Pointer[func() bool]
 
 	format format.Number  // 0: the newest
+	raised atomic.Bool    // overrides format while the server runs
 	rules  pipeline.Rules // with a coordinator, all tablets share one view
 
 	stored func(at, out []byte) []byte // answers how many replicas have a tablet on disk
@@ -122,7 +123,12 @@ func (n *fakeNode) ExpectReplicaReads(lasts func() bool) { n.replicaReads.Store(
 
 func (n *fakeNode) OutOfMemory() bool { return n.full.Load() }
 
-func (n *fakeNode) Format() format.Number { return cmp.Or(n.format, format.Newest) }
+func (n *fakeNode) Format() format.Number {
+	if n.raised.Load() {
+		return format.Newest
+	}
+	return cmp.Or(n.format, format.Newest)
+}
 
 func (n *fakeNode) Rules() pipeline.Rules { return n.rules }
 

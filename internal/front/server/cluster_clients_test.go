@@ -32,7 +32,8 @@ func TestClientListShowsTheNamedClientsOfOtherNodes(t *testing.T) {
 	}
 	wantList("1 ")
 
-	ownNode.format, peerNode.format = format.ClusterClients.Since, format.ClusterClients.Since
+	ownNode.raised.Store(true)
+	peerNode.raised.Store(true)
 	peer.dial().want("(integer) 9007194959773698", "CLIENT", "ID") // it has no name
 	peer.dial().want(`"OK"`, "CLIENT", "SETNAME", "late")
 	wantList("1 ; 9007194959773697 early node=peer; 9007194959773699 late node=peer")
