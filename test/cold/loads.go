@@ -65,7 +65,7 @@ func (t *trial) strings(ctx context.Context, size int) error {
 	if err := t.fill(ctx, nameAndValue, "MSET"); err != nil {
 		return err
 	}
-	if _, err := t.load(ctx, t.fresh(bench.Config{Gets: 1})); err != nil { // so that the caches hold what reads need
+	if _, err := t.load(ctx, t.fresh(bench.Config{Gets: 1})); err != nil { // warms the caches
 		return err
 	}
 	t.heading(fmt.Sprintf("cold values of %d B", size))

@@ -17,7 +17,7 @@ import (
 )
 
 // ColdKeys lists the records that some commands will read and that are not in memory. Fetch reads them all at once, so that the evaluation
-// need not wait for one after the other. It only fills caches: whatever it misses, the evaluation reads itself.
+// need not wait for one after the other. It only fills caches, so the evaluation still reads any record that Fetch has missed.
 //
 // If a record has elements, only the command knows which pages or pieces it needs. So Fetch rehearses that command: it evaluates it, and
 // drops the reply and the changes. Scripts are not rehearsed.

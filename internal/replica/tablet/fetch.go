@@ -29,7 +29,7 @@ type Fetcher interface {
 const (
 	// fetchKeys is the number of keys from which on a fetch takes no further entry.
 	fetchKeys = 128
-	// maxFetches bounds the fetches of one replica whose entries still wait. So it bounds what is fetched ahead.
+	// maxFetches bounds the fetches of one replica whose entries still wait. So it bounds the data that is read ahead.
 	maxFetches = 8
 )
 

@@ -93,7 +93,7 @@ func TestAStartAcceptsFilesThatWereFoundLost(t *testing.T) {
 	}
 }
 
-// After a failed write or sync, nobody knows what the disk holds.
+// After a failed write or sync, the file's content is unknown.
 func TestAFailedMendStopsTheStore(t *testing.T) {
 	for name, kind := range map[string]errorfs.OpKind{"write": errorfs.OpFileWriteAt, "sync": errorfs.OpFileSync} {
 		t.Run(name, func(t *testing.T) {

@@ -117,7 +117,7 @@ func TestALowDiskFreesATruncatedLog(t *testing.T) {
 	d.must(d.Checkpoint())
 	d.filler.Store(d.free() - d.floor()*9/10)
 	d.must(d.Reclaim(t.Context(), entries*64<<10))
-	d.filler.Add(d.free() - d.floor()*9/10) // takes what the journal has given up
+	d.filler.Add(d.free() - d.floor()*9/10) // takes the space that the journal has freed
 	apply(t, d.Store, kv.Write{Log: []kv.LogOp{{Group: 1, Truncate: &kv.Position{Index: entries - 1, Term: 1}}}})
 	d.awaitRoom(entries * 64 << 10)
 }

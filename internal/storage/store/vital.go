@@ -65,7 +65,7 @@ func (s *Store) markDamaged(table string) {
 // forgetDamage forgets that a file was damaged, and removes its mark.
 func (s *Store) forgetDamage(path string) {
 	if s.damage.forget(path) {
-		_ = s.bareFS.Remove(markName(path)) // the next Open removes what is left
+		_ = s.bareFS.Remove(markName(path)) // the next Open removes leftover files
 	}
 }
 
@@ -86,7 +86,7 @@ func (fs watchedFS) Remove(name string) error {
 	fs.store.separation.rewrites.removed(name)
 	fs.store.forgetDamage(name)
 	if isDataFile(name) && fs.store.cfg.Vital != "" {
-		_ = fs.FS.Remove(parityName(name)) // there may be none, and the next Open removes what is left
+		_ = fs.FS.Remove(parityName(name)) // there may be none, and the next Open removes leftover files
 	}
 	return fs.FS.Remove(name)
 }
