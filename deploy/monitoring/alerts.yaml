@@ -1,4 +1,4 @@
-# Alert rules for Prometheus: add this file to rule_files. doc/monitoring.md says what to do about each alert.
+# Alert rules for Prometheus: add this file to rule_files. doc/metrics.md says what to do about each alert.
 # The rules compare the nodes of a job, so give each cluster a job of its own.
 groups:
   - name: quord

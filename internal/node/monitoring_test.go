@@ -85,7 +85,7 @@ func TestEveryAlertHasItsParagraph(t *testing.T) {
 		}
 		return all
 	}
-	rules, manual := names("../../deploy/monitoring/alerts.yaml", `alert: (\w+)`), names("../../doc/monitoring.md", `\*\*(Quord\w+)\.\*\*`)
+	rules, manual := names("../../deploy/monitoring/alerts.yaml", `alert: (\w+)`), names("../../doc/metrics.md", `\*\*(Quord\w+)\.\*\*`)
 	if rules == "" || rules != manual {
 		t.Errorf("the rules have: %s\nthe manual has: %s", rules, manual)
 	}

@@ -1,19 +1,15 @@
 package policy
 
 import (
-	"flag"
 	"fmt"
 	"go/ast"
 	"go/token"
-	"os"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/quorddb/quord/internal/base/format"
 )
-
-var update = flag.Bool("update", false, "write the list of format rules in doc/formats.md instead of comparing it")
 
 // mayNameFormats lists the files that may name format.Newest, each with its reason.
 var mayNameFormats = []string{
@@ -66,7 +62,6 @@ func isFormat(x ast.Expr) bool {
 
 // An operator reads before a raise what it changes.
 func TestTheManualListsTheFormatRules(t *testing.T) {
-	const page, begin, end = "doc/formats.md", "-update writes this list -->\n", "<!-- end of the list -->"
 	var want strings.Builder
 	for f := format.Newest; f > format.Oldest; f-- {
 		fmt.Fprintf(&want, "## Format %d\n", f)
@@ -75,20 +70,5 @@ func TestTheManualListsTheFormatRules(t *testing.T) {
 		}
 		want.WriteString("\n")
 	}
-	text, err := os.ReadFile(page)
-	if err != nil {
-		t.Fatal(err)
-	}
-	before, rest, _ := strings.Cut(string(text), begin)
-	got, after, ok := strings.Cut(rest, end)
-	switch {
-	case !ok:
-		t.Fatalf("%s lacks the marks around its list", page)
-	case *update:
-		if err := os.WriteFile(page, []byte(before+begin+want.String()+end+after), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	case got != want.String():
-		t.Errorf("%s differs from the table of format rules: go -C test test ./policy -run FormatRules -update writes its list anew", page)
-	}
+	checkGenerated(t, "doc/formats.md", want.String())
 }
