@@ -32,24 +32,22 @@ type soloGroup struct {
 
 var soloGroups = []soloGroup{
 	{"aging", "", aging.Bind},
-	{"balance", "paper.md", labTable("balance").bind},
 	{"claims", "paper.md", labTable("claims").bind},
 	{"cold", "", cold.Bind},
 	{"day", "benchmarks.md", day.Bind},
-	{"delay", "benchmarks.md", delay.Bind},
-	{"families", "benchmarks.md", families.bind},
-	{"idle", "benchmarks.md", idle.Bind},
-	{"invariants", "paper.md", labTable("invariants").bind},
-	{"json", "json.md", documents.bind},
+	{"delay", "", delay.Bind},
+	{"families", "", families.bind},
+	{"idle", "", idle.Bind},
+	{"json", "", documents.bind},
 	{"large", "benchmarks.md", breadth.BindLarge},
 	{"many", "scale.md", many.Bind},
-	{"misses", "benchmarks.md", misses.bind},
+	{"misses", "", misses.bind},
 	{"scale", "scale.md", bindScale},
 	{"search", "performance-search.md", search.Bind},
-	{"steady", "benchmarks.md", steady.Bind},
+	{"steady", "", steady.Bind},
 	{"walk", "", breadth.BindWalk},
 	{"workloads", "performance-collections.md", breadth.BindWorkloads},
-	{"writable", "benchmarks.md", writable.Bind},
+	{"writable", "", writable.Bind},
 }
 
 // runSolo measures the group that the first word names, with the flags in the others. It shows the rows as they come.
@@ -67,6 +65,9 @@ func runSolo(ctx context.Context, o options, root string, words []string) error 
 	measure := g.bind(flags)
 	if err := flags.Parse(words[1:]); err != nil || flags.NArg() > 0 {
 		return fmt.Errorf("%s takes only flags, not %q", g.name, flags.Args())
+	}
+	if err := checkCommit(o); err != nil {
+		return err
 	}
 	var figures strings.Builder
 	out := io.MultiWriter(os.Stdout, &figures)

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -21,6 +22,9 @@ func TestRowsOfACountingTest(t *testing.T) {
 	}
 }
 
+// origin matches the commit and the processor above a table.
+var origin = regexp.MustCompile(`[Cc]ommit [0-9a-f]{8,}[^,]*, \d+ cores of `)
+
 func TestTheManualHasATableOfEachGroup(t *testing.T) {
 	pages := map[string]string{"answers": "performance.md"}
 	for _, g := range groups {
@@ -35,8 +39,12 @@ func TestTheManualHasATableOfEachGroup(t *testing.T) {
 		}
 		text, err := os.ReadFile("../../doc/" + page)
 		_, rest, _ := strings.Cut(string(text), fmt.Sprintf(figuresBegin, name))
-		if figures, _, _ := strings.Cut(rest, figuresEnd); !strings.Contains(figures, "|--") {
+		figures, _, _ := strings.Cut(rest, figuresEnd)
+		if !strings.Contains(figures, "|--") {
 			t.Errorf("%s has no table of the group %s (%v)", page, name, err)
+		}
+		if !origin.MatchString(figures) {
+			t.Errorf("the table of the group %s in %s names no commit and processor", name, page)
 		}
 	}
 }

@@ -113,6 +113,9 @@ func run(ctx context.Context, o options) error {
 	if flag.NArg() > 0 {
 		return runSolo(ctx, o, root, flag.Args())
 	}
+	if err := checkCommit(o); err != nil {
+		return err
+	}
 	if o.work, err = os.MkdirTemp("", "quord-peers-"); err != nil {
 		return err
 	}
@@ -287,18 +290,4 @@ func processorTime(pids []int) (sum time.Duration, err error) {
 		sum += d
 	}
 	return sum, nil
-}
-
-// machine describes the machine and the Go version.
-func machine() string {
-	name := "an unknown processor"
-	if b, err := os.ReadFile("/proc/cpuinfo"); err == nil {
-		for line := range strings.Lines(string(b)) {
-			if key, value, ok := strings.Cut(line, ":"); ok && strings.TrimSpace(key) == "model name" {
-				name = strings.TrimSpace(value)
-				break
-			}
-		}
-	}
-	return fmt.Sprintf("%d cores of %s, %s", runtime.NumCPU(), name, runtime.Version())
 }

@@ -22,7 +22,7 @@ func valkeyPicture(r *results) []byte {
 	put(`<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" width="%[1]d" height="%[2]d" font-family="DejaVu Sans, Verdana, sans-serif" font-size="12">`, width, height)
 	put(`<rect width="%d" height="%d" fill="#ffffff"/>`, width, height)
 	put(`<text x="%d" y="22" font-size="15" font-weight="bold">Requests a second of one node, as a share of Valkey's</text>`, left)
-	put(`<text x="%d" y="40" fill="#555555">redis-benchmark; both sync every write. %s</text>`, left, html.EscapeString(machine()))
+	put(`<text x="%d" y="40" fill="#555555">%s</text>`, left, html.EscapeString(machine()))
 	for share, stroke := range []string{"#555555", "#999999"} {
 		put(`<path d="M%d %.1fH%d" stroke="%s"/>`, left, y(float64(share)), width-right, stroke)
 		put(`<text x="%d" y="%.1f" text-anchor="end">%d</text>`, left-6, y(float64(share))+4, share)
@@ -111,7 +111,8 @@ func barChart(title, method, format string, bars, marks []bar) []byte {
 	put(`<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" width="%[1]d" height="%[2]d" font-family="DejaVu Sans, Verdana, sans-serif" font-size="12">`, width, end+bottom)
 	put(`<rect width="%d" height="%d" fill="#ffffff"/>`, width, end+bottom)
 	put(`<text x="20" y="22" font-size="15" font-weight="bold">%s</text>`, html.EscapeString(title))
-	put(`<text x="20" y="40" fill="#555555">%s. %s</text>`, method, html.EscapeString(machine()))
+	put(`<text x="20" y="40" fill="#555555">%s</text>`, method)
+	put(`<text x="20" y="54" fill="#555555">%s</text>`, html.EscapeString(machine()))
 	for _, mark := range marks {
 		put(`<path d="M%.1f %dV%d" stroke="#999999"/>`, x(mark.value), top-4, end+4)
 		put(`<text x="%.1f" y="%d" text-anchor="middle" fill="#555555">%s</text>`, x(mark.value), end+20, mark.name)
