@@ -152,7 +152,7 @@ func (w *World) newest(number uint32) (newest *tablet.Descriptor) {
 	return newest
 }
 
-// renew replaces some nodes, one after the other, by the steps of doc/operating.md and as fast as they allow.
+// renew replaces some nodes, one after the other, by the steps of doc/members.md and as fast as they allow.
 func renew(r *run, f Fault) {
 	if !r.spare() {
 		return

@@ -43,7 +43,7 @@ func TestRemoveLeavesAMajority(t *testing.T) {
 	}
 }
 
-// A cluster can move to new machines one by one, as described in doc/operating.md, without any tablet losing its
+// A cluster can move to new machines one by one, as described in doc/members.md, without any tablet losing its
 // majority.
 func TestNodesAreReplacedOneByOne(t *testing.T) {
 	t.Parallel()

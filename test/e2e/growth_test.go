@@ -91,7 +91,7 @@ func join(ctx context.Context, t *testing.T, c *cluster.Cluster) *cluster.Node {
 	return n
 }
 
-// Both ways of doc/operating.md to replace a machine leave the one tablet of three nodes whole.
+// Both ways of doc/members.md to replace a machine leave the one tablet of three nodes whole.
 func TestReplacingMachinesSplitsNothing(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, cluster.Config{Nodes: 3, Tablets: 1})

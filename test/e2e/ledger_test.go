@@ -10,7 +10,7 @@ import (
 	"github.com/quorddb/quord/test/cluster"
 )
 
-// The steps of doc/security.md. A receipt verifies after all nodes are replaced, and a restore continues the ledger.
+// The steps of doc/ledgers.md. A receipt verifies after all nodes are replaced, and a restore continues the ledger.
 func TestLedgerAndReceipts(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, cluster.Config{Nodes: 3, Tablets: 4})

@@ -129,11 +129,14 @@ func TestDocumentsNamePathsThatExist(t *testing.T) {
 	}
 }
 
-// A page that no table lists is not found. The README lists the pages, and doc/adr/README.md the ADRs.
+// A page that no table lists is not found. doc/README.md lists the pages, and doc/adr/README.md the ADRs.
 func TestEveryPageIsListed(t *testing.T) {
 	pages := documents(t)
-	_, table, _ := strings.Cut(pages["README.md"], "\n## Pages\n")
-	table, _, _ = strings.Cut(table, "\n## ")
+	listed := map[string]bool{}
+	for _, l := range link.FindAllStringSubmatch(pages["doc/README.md"], -1) {
+		listed[path.Join("doc", l[1])] = true
+	}
+	listed["doc/README.md"] = strings.Contains(pages["README.md"], "(doc/README.md")
 	for _, page := range slices.Sorted(maps.Keys(pages)) {
 		adr, isADR := strings.CutPrefix(page, "doc/adr/0")
 		switch {
@@ -143,8 +146,8 @@ func TestEveryPageIsListed(t *testing.T) {
 			if !strings.Contains(pages["examples/README.md"], "("+strings.TrimPrefix(page, "examples/")+")") {
 				t.Errorf("examples/README.md does not list %s", page)
 			}
-		case !isADR && page != "README.md" && !strings.Contains(table, "("+page+")"):
-			t.Errorf("the table under Pages in README.md does not list %s", page)
+		case !isADR && !listed[page]:
+			t.Errorf("doc/README.md does not list %s, or README.md does not lead there", page)
 		}
 	}
 }

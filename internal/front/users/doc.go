@@ -7,6 +7,16 @@
 //
 // Until the registry has acl.Default, this user has all rights, and the password that CONFIG SET requirepass has stored as a
 // parameter in format 1. While it has no password for the whole cluster, each node asks for its own (Config.Password).
+// ACL SETUSER default >NEW only adds a password, so that of the executing node stays valid. The rule nopass returns to each node's own.
+//
+// # Checks
+//
+// A command is checked when it arrives, again at EXEC, and before each attempt while it blocks. A script has the rights that its user had
+// when it was sent. SORT with patterns and CLIENT TRACKING BCAST need the right to read all keys. FLUSHALL and CLIENT TRACKING BCAST need
+// all databases, and MOVE and COPY the source and the target. QUORD.SLOWLOG shows arguments only to a user who could read that data.
+//
+// A node that learns of a change disconnects deleted users, and clients that have lost the right to their channel, MONITOR or
+// CLIENT TRACKING BCAST. Neither the rule off nor the removal of a password closes a connection.
 //
 // # Invariants
 //

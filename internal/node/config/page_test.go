@@ -15,7 +15,7 @@ const pagePath = "../../../doc/configuration.md"
 const pageIntroduction = `# Configuration
 
 The settings of 'quord serve'. This page is generated from 'internal/node/config/settings.go'. Other settings belong to the
-[running cluster](operating.md#settings-of-a-running-cluster). ['quord redis-server'](redis-server.md) takes the settings of Redis.
+running cluster. ['quord redis-server'](redis-server.md) takes the settings of Redis.
 
 A setting has three forms, and the first one that is given counts:
 

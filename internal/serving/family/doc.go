@@ -12,6 +12,8 @@
 // Each node's status carries its proposals. If those of a prefix add up to ten commands a second, every node watches it, and reports what its own
 // clients do with it (Cluster.Asked). The leader of the system group moves it if the tenth holds for all nodes together, and no command ties
 // its keys to a {tag} (Cluster.Choose). Attempts spaces its tries if one cannot move.
+// A family overlaps no prefix with a policy of the operator, and no always-writable database. A shorter family replaces the longer ones
+// within it, and keys with a {tag} belong to none. None is learned while the cluster has one tablet and no reason to split it.
 // Proposals are only advice: a wrong or lost one costs speed, never data.
 //
 // Source: Serafini et al., Clay (VLDB 2016), for beginning at a hot key.
