@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-var updatePage = flag.Bool("update", false, "write the table in doc/irreversible.md instead of comparing it")
+var updatePage = flag.Bool("update", false, "write the generated parts of the manual instead of comparing them")
 
 // The manual warns of every step that cannot be undone, and each can be tried first.
 func TestTheManualListsTheSteps(t *testing.T) {
@@ -24,19 +24,7 @@ func TestTheManualListsTheSteps(t *testing.T) {
 			t.Errorf("quord %s is no verb with --dry-run", s.verb)
 		}
 	}
-	text, err := os.ReadFile(page)
-	if err != nil {
-		t.Fatal(err)
-	}
-	before, rest, _ := strings.Cut(string(text), begin)
-	switch got, after, _ := strings.Cut(rest, end); {
-	case *updatePage:
-		if err := os.WriteFile(page, []byte(before+begin+want+"\n"+end+after), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	case got != want+"\n":
-		t.Errorf("%s differs from the steps: go test ./cmd/quord -run ListsTheSteps -update writes its table anew", page)
-	}
+	checkGenerated(t, page, begin, end, want+"\n")
 }
 
 // typed runs a command line as if a person had typed it, with the fixture's node in QUORD_NODE.

@@ -8,37 +8,14 @@ import (
 	"testing"
 )
 
-var updatePage = flag.Bool("update", false, "write doc/configuration.md instead of comparing it")
+var updatePage = flag.Bool("update", false, "write the table in doc/configuration.md instead of comparing it")
 
 const pagePath = "../../../doc/configuration.md"
 
-const pageIntroduction = `# Configuration
-
-The settings of 'quord serve'. This page is generated from 'internal/node/config/settings.go'. Other settings belong to the
-running cluster. ['quord redis-server'](redis-server.md) takes the settings of Redis.
-
-A setting has three forms, and the first one that is given counts:
-
-| form | example |
-|---|---|
-| flag | '--request-timeout 2s' |
-| environment | 'QUORD_REQUEST_TIMEOUT=2s' |
-| YAML file, named by '--config' or 'QUORD_CONFIG' | 'request-timeout: 2s' |
-
-A repeated flag adds to a list, such as that of the peers. Of any other flag the last value counts, and the node warns.
-An unknown name or an invalid value is an error, and the node does not start. Settings "for a new cluster" count only when
-the cluster is created. A size is a number of bytes, or has a unit: '1G' and '1GB' are 10⁹ bytes, '1Gi' and '1GiB' 2³⁰.
-Only '--maxmemory' counts as Redis does, where '1gb' is 2³⁰. A duration has a unit from 'ms' to 'd'. A host without a port gets the default one; in '--join', that of '--peer-addr'. In
-the file, a password with special characters needs quotes.
-
-| flag | meaning | default | values |
-|---|---|---|---|
-`
-
-// page returns the text of doc/configuration.md.
-func page() string {
+// table returns the table of the settings in doc/configuration.md.
+func table() string {
 	var b strings.Builder
-	b.WriteString(strings.ReplaceAll(pageIntroduction, "'", "`"))
+	b.WriteString("\n| flag | meaning | default | values |\n|---|---|---|---|\n")
 	for _, s := range settings {
 		name, def := "--"+s.key, s.unset
 		if s.kind != "bool" {
@@ -49,7 +26,7 @@ func page() string {
 		}
 		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", name, s.usage, def, allowedValues(s))
 	}
-	return b.String()
+	return b.String() + "\n"
 }
 
 // allowedValues returns what a setting asks for when it refuses a value, so that the page and the errors agree. It returns ""
@@ -69,16 +46,20 @@ func allowedValues(s setting) string {
 
 // Operators look up names, defaults and ranges on the page.
 func TestPageIsUpToDate(t *testing.T) {
-	if *updatePage {
-		if err := os.WriteFile(pagePath, []byte(page()), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	written, err := os.ReadFile(pagePath)
+	const begin, end = "-update writes this table -->\n", "<!-- end of the table -->"
+	text, err := os.ReadFile(pagePath)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if string(written) != page() {
-		t.Error("doc/configuration.md differs from the settings: go test ./internal/node/config -run Page -update writes it anew")
+	before, rest, _ := strings.Cut(string(text), begin)
+	switch got, after, ok := strings.Cut(rest, end); {
+	case !ok:
+		t.Fatal("doc/configuration.md lacks the marks around its table")
+	case *updatePage:
+		if err := os.WriteFile(pagePath, []byte(before+begin+table()+end+after), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	case got != table():
+		t.Error("doc/configuration.md differs from the settings: go test ./internal/node/config -run Page -update writes its table anew")
 	}
 }

@@ -1,11 +1,12 @@
 package manual
 
-// differences says where a command behaves in another way than in Redis.
+// differences says where a command behaves in another way than in Redis. For a command of Quord alone, it says where to read on.
 var differences = map[string]string{
-	"bgsave":            "Needs `--backup-to`. Without it, replies like Redis, and does nothing.",
+	"bgsave":            "With `--backup-to`, the node backs up the whole cluster, with the S3 variables of its own environment. Without it, replies like Redis, and does nothing.",
 	"bgrewriteaof":      "Replies like Redis, and does nothing.",
 	"client|kill":       "Concerns the clients of the node that executes it.",
 	"client|list":       "Lists the clients of the node that executes it, and [the named ones of the others](connecting.md#the-clients-of-all-nodes).",
+	"client|id":         "Unique in the cluster, and below 2⁵³.",
 	"config|rewrite":    "An error: CONFIG SET already holds on every node, also after a restart.",
 	"config|set":        "Changes the setting on all nodes. The class m of notify-keyspace-events has no effect.",
 	"dbsize":            "Counts expired keys until they are deleted.",
@@ -32,7 +33,7 @@ var differences = map[string]string{
 	"publish":           "Returns the number of subscribers at all nodes.",
 	"randomkey":         "Every key has a chance, in proportion to the sizes of the tablets.",
 	"role":              "Every node is a master, except at [`--failover-addr`](connecting.md#sentinel).",
-	"save":              "Needs `--backup-to`. Without it, replies like Redis, and does nothing.",
+	"save":              "Like BGSAVE. It blocks only its own client.",
 	"set":               "A comparison is refused beside NX, XX or a second one.",
 	"slowlog|get":       "Shows the commands of one node. QUORD.SLOWLOG shows those of all.",
 	"sort":              "An error for more than about a million elements. ALPHA compares bytes, in every locale.",
@@ -64,12 +65,21 @@ var differences = map[string]string{
 	"memory|purge":      "Concerns one node.",
 	"pubsub|channels":   "Covers the subscribers at all nodes.",
 	"scan":              "Covers the whole cluster, or on `--cluster-addr` the tablets that the node leads, or that its master leads.",
-	"client|pause":      "Holds for the whole cluster.",
+	"client|pause":      "Holds for the whole cluster. A second pause can extend the first, but not shorten it.",
 	"config|resetstat":  "Concerns one node.",
 	"memory|usage":      "The size of the stored data, without an overhead of the process.",
-	"acl|setuser":       "Holds for the whole cluster. See [security](security.md#users).",
+	"acl|setuser":       "Holds for the whole cluster. See [security](security.md#users). Passwords are stored as PBKDF2 hashes; `#` and `!` accept these and SHA-256. Rules may name commands of Redis 8 that Quord lacks. In a selector, a pattern cannot end with `)`: write `[)]`.",
 	"acl|getuser":       "Shows slow hashes of the passwords, not their SHA-256.",
 	"acl|list":          "Shows slow hashes of the passwords, not their SHA-256.",
 	"acl|log":           "Concerns one node.",
 	"acl|load":          "`quord users load` reads a users.acl.",
+	"quord.get":         "See [levels of reads](consistency.md#levels-of-reads).",
+	"quord.level":       "See [levels of reads](consistency.md#levels-of-reads).",
+	"quord.session":     "See [levels of reads](consistency.md#levels-of-reads).",
+	"quord.put":         "With W, returns the number of replicas that have the write. See [writes on more replicas](consistency.md#writes-on-more-replicas).",
+	"quord.changes":     "See [the feed of changes](history.md).",
+	"quord.setting":     "See [the settings](configuration.md#settings-of-a-running-cluster).",
+	"quord.attempt": "For tools that repeat their writes. BEGIN returns a new attempt, and JOIN adds a connection to it. BEGIN needs a majority of every tablet. " +
+		"Writes of the job's earlier attempts then answer SUPERSEDED. Such a connection reads at the leaders and writes no hints. " +
+		"Its commands on different tablets have no order, and cannot form a transaction.",
 }

@@ -12,21 +12,15 @@ import (
 
 const introduction = `# Commands
 
-Quord follows the commands, options and error texts of Redis 7.2, and has what Redis 8.8 and Valkey 9.1 have added for the same types.
+Quord follows the commands, options and error texts of Redis 7.2, and has those that Redis 8.8 and Valkey 9.1 have added for the same types.
 It reports the version 7.4.0, which redis-py and Jedis require for their client-side caches.
-This page is generated from the command table; COMMAND DOCS and
-COMMAND INFO return the same at run time, for tools. A cluster that was upgraded lacks [some of them](upgrading.md#what-each-format-changes) until its format is raised.
 
-Commands, transactions and scripts are atomic on any keys. They are faster if the keys lie in one tablet; otherwise they need the
-[coordinator](consistency.md#across-tablets). Keys with the same part in braces, such as ` + "`{user1}:name` and `{user1}:mail`" + `,
-always lie together. So do all keys with a prefix, or of a database, after ` + "`quord keyspace set PREFIX --together`" + `.
-
-[limits.md](limits.md#commands) has the bounds of commands, for example of COPY and LREM on millions of elements.
-[json.md](json.md) describes the paths of JSON documents.
-
-When several clients wait for elements of the same key, the one that has waited longest gets the next element, unless a command that
-does not wait, such as LPOP, takes it first. After the failure of a client's node, the next client may get the element a second later.
+This page is generated from the command table. The notes name the differences from Redis. COMMAND DOCS returns the syntax of every command,
+and the page shows that of [Quord's own](#commands-of-quord-alone). See also the [promises](consistency.md), the [limits](limits.md#commands) and the [errors](errors.md).
 `
+
+// ownGroup is the group of the commands that Redis lacks.
+const ownGroup = "module"
 
 // titles names the groups of the command table, in the order of the page.
 var titles = []struct{ group, title string }{
@@ -49,7 +43,7 @@ var titles = []struct{ group, title string }{
 	{"connection", "Connections"},
 	{"server", "Servers"},
 	{"cluster", "Redis Cluster"},
-	{"module", "Commands of Quord alone"},
+	{ownGroup, "Commands of Quord alone"},
 }
 
 // Page returns the text of doc/commands.md.
@@ -87,5 +81,8 @@ func writeRow(b *strings.Builder, s *eval.Spec) {
 		notes = strings.TrimSpace("Deprecated: use " + s.ReplacedBy + ". " + notes)
 	}
 	name := strings.ToUpper(strings.ReplaceAll(s.FullName(), "|", " "))
+	if s.Group == ownGroup {
+		name = strings.ReplaceAll("`"+strings.Join(forms(s), "`<br>`")+"`", "|", `\|`)
+	}
 	fmt.Fprintf(b, "| %s | %s | %s | %s |\n", name, s.Summary, strings.TrimSuffix(s.Complexity, "."), notes)
 }

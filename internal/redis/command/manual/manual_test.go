@@ -3,6 +3,7 @@ package manual
 import (
 	"flag"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -25,6 +26,25 @@ func TestPageIsUpToDate(t *testing.T) {
 	}
 	if string(page) != Page() {
 		t.Errorf("doc/commands.md differs from the command table: go test ./internal/redis/command/manual -update writes it anew")
+	}
+}
+
+// The forms of a command with operations are written by hand, so a new operation must not be forgotten.
+func TestEveryOperationHasItsForm(t *testing.T) {
+	for _, s := range command.List() {
+		if s.Group != ownGroup || len(s.Arguments) != 2 || s.Arguments[1].Name != "argument" {
+			continue
+		}
+		var want, got []string
+		for _, operation := range s.Arguments[0].Arguments {
+			want = append(want, operation.Token)
+		}
+		for _, form := range operations[s.Name] {
+			got = append(got, strings.Fields(form)[0])
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%s has the operations %v, but the page has forms of %v", s.Name, want, got)
+		}
 	}
 }
 

@@ -1,0 +1,155 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+// checkGenerated compares the text between two marks of a page with want. With -update, it writes that text instead.
+func checkGenerated(t *testing.T, page, begin, end, want string) {
+	t.Helper()
+	text, err := os.ReadFile(page)
+	if err != nil {
+		t.Fatal(err)
+	}
+	before, rest, _ := strings.Cut(string(text), begin)
+	switch got, after, ok := strings.Cut(rest, end); {
+	case !ok:
+		t.Fatalf("%s lacks the marks %q and %q", page, begin, end)
+	case *updatePage:
+		if err := os.WriteFile(page, []byte(before+begin+want+end+after), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	case got != want:
+		t.Errorf("%s differs from the code: go test ./cmd/quord -run TheManual -update writes it anew", page)
+	}
+}
+
+// A user finds every verb and flag in the manual, without a binary at hand.
+func TestTheManualListsTheVerbs(t *testing.T) {
+	root := new(app).root()
+	status, _, err := root.Find([]string{"status"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := verbsPage{status: status.Flags()}
+	groups := append(slices.Clone(root.Groups()), &cobra.Group{Title: "Others"})
+	p.WriteString("\n| task | verbs |\n|---|---|\n")
+	for _, g := range groups {
+		var links []string
+		for _, verb := range verbsOf(root, g) {
+			links = append(links, fmt.Sprintf("[%s](#quord-%[1]s)", verb.Name()))
+		}
+		fmt.Fprintf(&p, "| %s | %s |\n", strings.TrimSuffix(g.Title, ":"), strings.Join(links, ", "))
+	}
+	p.WriteString("\n## Flags of a connection\nAll verbs that ask a node have these flags.\n")
+	p.writeFlags(p.status, p.connects)
+	for _, g := range groups {
+		fmt.Fprintf(&p, "\n## %s\n", strings.TrimSuffix(g.Title, ":"))
+		for _, verb := range verbsOf(root, g) {
+			p.writeVerb(verb)
+		}
+	}
+	checkGenerated(t, "../../doc/verbs.md", "-update writes this list -->\n", "<!-- end of the list -->", p.String()+"\n")
+}
+
+// An operator learns from the page of the settings what `quord set` can change.
+func TestTheManualExplainsEverySetting(t *testing.T) {
+	page, err := os.ReadFile("../../doc/configuration.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, s := range settable {
+		if !strings.Contains(string(page), "\n| `"+s.name+" ") {
+			t.Errorf("doc/configuration.md has no row for `quord set %s`", s.name)
+		}
+	}
+}
+
+func verbsOf(root *cobra.Command, g *cobra.Group) []*cobra.Command {
+	return slices.DeleteFunc(slices.Clone(root.Commands()), func(verb *cobra.Command) bool { return verb.GroupID != g.ID })
+}
+
+// verbsPage collects the text of doc/verbs.md.
+type verbsPage struct {
+	strings.Builder
+	status *pflag.FlagSet // of `quord status`, which has the usual flags of a connection
+}
+
+// connects reports whether f is one of the usual flags of a connection.
+func (p *verbsPage) connects(f *pflag.Flag) bool {
+	return slices.Contains([]string{"addr", "cacert", "password", "tls", "user"}, f.Name) && f.Usage == p.status.Lookup(f.Name).Usage
+}
+
+func (p *verbsPage) writeVerb(verb *cobra.Command) {
+	fmt.Fprintf(p, "\n### %s\n", verb.CommandPath())
+	if !verb.HasSubCommands() || verb.HasFlags() {
+		fmt.Fprintf(p, "    %s\n\n", strings.TrimSuffix(verb.UseLine(), " [flags]"))
+	}
+	if verb.Long == "" {
+		p.writeText(verb.Short + ".")
+	} else {
+		p.writeText(verb.Long)
+	}
+	if verb.Name() == "serve" {
+		p.WriteString("\n[Configuration](configuration.md) has its flags.\n")
+		return
+	}
+	p.writeFlags(verb.Flags(), func(f *pflag.Flag) bool { return !f.Hidden && !p.connects(f) })
+	for _, sub := range verb.Commands() {
+		p.writeVerb(sub)
+	}
+}
+
+// writeText writes a text of --help. Its indented lines become blocks of code.
+func (p *verbsPage) writeText(text string) {
+	inBlock := false
+	for line := range strings.SplitSeq(strings.TrimSpace(text), "\n") {
+		indented := strings.HasPrefix(line, "  ")
+		if indented != inBlock && line != "" && !strings.HasSuffix(p.String(), "\n\n") {
+			p.WriteString("\n")
+		}
+		inBlock = indented
+		if indented {
+			fmt.Fprintf(p, "  %s\n", line)
+		} else {
+			fmt.Fprintln(p, withoutMarkup(line))
+		}
+	}
+}
+
+// writeFlags writes a table of the chosen flags, if there are any.
+func (p *verbsPage) writeFlags(flags *pflag.FlagSet, chosen func(*pflag.Flag) bool) {
+	head := "\n| flag | meaning | default |\n|---|---|---|\n"
+	flags.VisitAll(func(f *pflag.Flag) {
+		if !chosen(f) {
+			return
+		}
+		value, usage := pflag.UnquoteUsage(f)
+		name, byDefault := strings.TrimSpace("--"+f.Name+" "+strings.ToUpper(value)), ""
+		if f.Shorthand != "" {
+			name = "-" + f.Shorthand + ", " + name
+		}
+		if !slices.Contains([]string{"", "false", "0", "0s", "[]"}, f.DefValue) {
+			byDefault = "`" + f.DefValue + "`"
+		}
+		cell := strings.NewReplacer("|", `\|`, "\n", " ").Replace
+		fmt.Fprintf(p, "%s| `%s` | %s | %s |\n", head, cell(name), cell(withoutMarkup(usage)), byDefault)
+		head = ""
+	})
+}
+
+// withoutMarkup escapes the characters that Markdown would take for markup, except between backquotes.
+func withoutMarkup(text string) string {
+	parts := strings.Split(text, "`")
+	for i := 0; i < len(parts); i += 2 {
+		parts[i] = strings.NewReplacer("*", `\*`, "<", `\<`, `\`, `\\`).Replace(parts[i])
+	}
+	return strings.Join(parts, "`")
+}
