@@ -42,7 +42,12 @@ SOAK_TIMEOUT ?= 1h
 
 # Every stage runs its tests with GOTEST. tools/stages sets JSON, and learns from it which tests were skipped.
 # `make lint` runs go vet, so go test need not repeat it for each kind of build.
-GOTEST = go test -vet=off $(JSON)
+# The compiler takes a fifth less time if it collects its garbage only at 1 GiB. That changes nothing in its output.
+GOTEST = go test -vet=off -toolexec 'env GOGC=off GOMEMLIMIT=1GiB' $(JSON)
+
+# These stages work without cgo, as a release does. So they share the packages that `make run` or one of them has compiled.
+# With cgo, Pebble takes its memory from malloc. The race detector and `make soak` test that.
+short lint unit purego differential e2e examples: export CGO_ENABLED = 0
 
 .PHONY: help
 help: ## lists what can be done
@@ -80,10 +85,8 @@ run: ## builds bin/quord quickly, and starts a ring of three on loopback (more: 
 test: stages ## all tests in their short form, and three real nodes of which one is killed; needs only Go
 	@bin/tools/stages -brief short
 
-# Without cgo, as in a release, the tests need no C compiler, and use the packages that `make run` has compiled.
-# The compiler takes a fifth less time if it collects its garbage only at 1 GiB. That changes nothing in its output.
 # The cache of go test does not know the sources of the binaries that the other modules build: hence -count 1.
-SHORT = $(GOTEST) -short -timeout 1h -toolexec 'env GOGC=off GOMEMLIMIT=1GiB'
+SHORT = $(GOTEST) -short -timeout 1h
 
 # `make check` runs the tests of these packages. Only they need gRPC, etcd, more Redis clients, and the libraries for packages and for types.
 NOT_SHORT := /(test/(centrifuge|e2e|peers)|tools/(dist|typecheck))$$
@@ -94,7 +97,6 @@ bin/short.work: go.mod
 	@mkdir -p bin && rm -f $@ && GOWORK='$(CURDIR)/$@' go work init . test examples lab
 
 .PHONY: short
-short: export CGO_ENABLED = 0
 short: bin/short.work
 	@failed=0; $(SHORT) ./... || failed=1; \
 	(export GOWORK='$(CURDIR)/$<' && \
@@ -174,8 +176,7 @@ race-long:
 # Without cgo Pebble takes its memory from the Go heap: another allocator, another program.
 .PHONY: purego
 purego:
-	CGO_ENABLED=0 go build ./...
-	CGO_ENABLED=0 $(GOTEST) -timeout 30m ./internal/storage/store/...
+	$(GOTEST) -timeout 30m ./internal/storage/store/...
 
 .PHONY: sim
 sim: ## the lab's tests: the papers' figures from the production ring, small; the whole: make sim-full
