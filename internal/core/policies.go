@@ -55,5 +55,6 @@ func rulesOf(s registry.Settings) *pipeline.Rules {
 	return &pipeline.Rules{
 		Coordinator: s.Has(format.Transactions), OneLook: s.Has(format.OneLook), WatchTokens: s.Has(format.RememberedDeletions),
 		Divide: s.SplitMultiKey, Ordered: s.OrderedPipelines, Independent: s.IndependentPipelines, Enclose: s.Has(format.ReadsAmongWrites),
+		Tries: s.Has(format.PopsAmongWrites),
 	}
 }

@@ -12,6 +12,7 @@ var (
 	StandbyRole     = define(five, "`quord standby follow` makes a cluster a standby, whose tablets answer READONLY until `quord standby promote`.")
 	TagValues       = define(five, "FT.TAGVALS works.")
 	SearchPages     = define(five, "A search with many rows on several tablets reads the content of the returned ones only.")
+	PopsAmongWrites = define(five, "BLPOP and its relatives share a log entry with the other writes of their pipeline while they find data.")
 	LeaderZones     = define(five, "`quord set leader-zones` keeps the leaders in some zones.")
 )
 

@@ -34,7 +34,7 @@ type rest struct {
 func (b *batch) More() bool {
 	if c := b.session; !b.rest.asked {
 		b.rest.asked = true
-		b.rest.input = c.rd.Partial() || c.input.Waiting() > 0 || len(b.peek()) > 0
+		b.rest.input = c.moreBuffered() || c.input.Waiting() > 0 || len(b.peek()) > 0
 	}
 	return b.rest.input
 }
@@ -54,14 +54,23 @@ func (b *batch) Following() iter.Seq[request.Command] {
 		if b.rest.next != nil && !yield(c.command(b.rest.next...)) || !b.More() {
 			return
 		}
+		offer := func(cmd resp.Command) (more bool) {
+			if cmd.Oversize > 0 {
+				return true
+			}
+			spec, _ := command.Check(cmd.Args, nil)
+			return spec == nil || yield(c.command(cmd.Args...))
+		}
+		for _, cmd := range c.returned {
+			if !offer(cmd) {
+				return
+			}
+		}
 		pieces := net.Buffers(append([][]byte{c.rd.Unread()}, b.peek()...))
 		rd := resp.NewReader(io.LimitReader(&pieces, maxFollowing), b.srv.cfg.limits(true))
 		for rd.Fill() == nil { // Fill also returns an error of Next; the session reports it when it gets there
 			for cmd, ok, _ := rd.Next(); ok; cmd, ok, _ = rd.Next() {
-				if cmd.Oversize > 0 {
-					continue
-				}
-				if spec, _ := command.Check(cmd.Args, nil); spec != nil && !yield(c.command(cmd.Args...)) {
+				if !offer(cmd) {
 					return
 				}
 			}

@@ -137,7 +137,9 @@ func (c *session) decide(b *batch, k *call, cmd resp.Command) {
 		}
 		if spec.Blocking != nil {
 			if timeout, waits := spec.Blocking.Timeout(cmd.Args); waits {
-				c.block(b, spec, cmd.Args, timeout)
+				if !c.planWaiting(b, k, spec, cmd) {
+					c.block(b, spec, cmd.Args, timeout)
+				}
 				return
 			}
 		}
@@ -167,7 +169,7 @@ func (c *session) decide(b *batch, k *call, cmd resp.Command) {
 // pass waits if CLIENT PAUSE holds the last command of the batch. It returns the command's call, and false if the client or the
 // server has gone.
 func (c *session) pass(b *batch, k *call, spec *eval.Spec, args [][]byte) (*call, bool) {
-	if pause := c.srv.pause.Load(); pause == nil || !c.srv.holds(pause, spec, args) {
+	if pause := c.srv.pause.Load(); pause == nil || b.plan.Tries() || !c.srv.holds(pause, spec, args) { // a command joins a try only before the pause
 		return k, true
 	}
 	user, noLoop := c.rights.now(), b.caching
@@ -193,10 +195,7 @@ func (c *session) planTablet(b *batch, k *call, spec *eval.Spec, cmd resp.Comman
 			return
 		}
 	}
-	var o pipeline.Options
-	if b.policies != nil || c.level.Load() != nil || spec.AnswersOption+spec.CopiesOption > 0 {
-		o.Level, o.Copies = c.readLevel(b.policies, spec, to.Args), c.copies(b.policies, to.Database, spec, to.Args)
-	}
+	o := c.options(b, &to)
 	if problem := c.trail.announceCall(k); problem != "" {
 		k.rejected = true
 		b.inline = resp.AppendError(b.inline, problem)
@@ -217,6 +216,14 @@ func (c *session) planTablet(b *batch, k *call, spec *eval.Spec, cmd resp.Comman
 	if b.plan.Divided(planned) {
 		c.srv.counted.splits.Add(1)
 	}
+}
+
+// options returns the read level and the copies for a command.
+func (c *session) options(b *batch, cmd *request.Command) (o pipeline.Options) {
+	if spec := cmd.Spec; b.policies != nil || c.level.Load() != nil || spec.AnswersOption+spec.CopiesOption > 0 {
+		o.Level, o.Copies = c.readLevel(b.policies, spec, cmd.Args), c.copies(b.policies, cmd.Database, spec, cmd.Args)
+	}
+	return o
 }
 
 // boundsKeys reports whether MaxKey applies to the keys of a command. A script can make longer keys by itself, and some programs pass

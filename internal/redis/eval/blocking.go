@@ -74,6 +74,17 @@ func IsNothing(reply []byte) bool {
 	return string(reply) == "_\r\n" || string(reply) == "*-1\r\n"
 }
 
+// Waits reports whether the command waits for data if it finds none.
+func (c *Command) Waits() (waits bool) {
+	if c.Spec != nil && c.Spec.Blocking != nil {
+		_, waits = c.Spec.Blocking.Timeout(c.Args)
+	}
+	return waits
+}
+
+// FoundNothing reports whether the command has to wait after this reply.
+func (c *Command) FoundNothing(reply []byte) bool { return IsNothing(reply) && c.Waits() }
+
 // parseSeconds parses a timeout in seconds, which may have decimals. problem is the error text, or empty.
 func parseSeconds(b []byte) (d time.Duration, problem string) {
 	seconds, ok := ParseScore(b)

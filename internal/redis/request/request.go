@@ -48,7 +48,7 @@ type Request struct {
 	// have it after a while, the write stands, and the replies are errors with the word of NoQuorum.
 	Copies uint8
 	// Yields is set for the first attempt of a command that waits for data (eval.Blocking). If other clients have waited longer, or
-	// if the leader is busy, the command is not executed, and the reply is NoData.
+	// if the leader is busy, the command is not executed, and the reply is NoData. A request with further commands ends with Busy instead.
 	Yields bool
 	// Coordinated is set for a request to the coordinator of transactions (package coordinator), which needs format 2. It is a Write to
 	// tablet 0 with AnyLayout. Its commands may read or write any keys, and it never ends with Moved.

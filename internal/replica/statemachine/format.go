@@ -52,6 +52,9 @@ func Needs(commands []request.Command) format.Number {
 	for i := range commands {
 		if c := &commands[i]; c.Spec != nil {
 			needs = max(needs, c.Needs())
+			if i+1 < len(commands) && c.Waits() {
+				needs = max(needs, format.PopsAmongWrites.Since)
+			}
 		}
 	}
 	return needs

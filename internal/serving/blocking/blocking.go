@@ -55,7 +55,8 @@ type Session interface {
 
 // Taker executes the commands of one connection that wait for data.
 type Taker struct {
-	servedAtOnce bool // the last command has found some at once
+	// ServedAtOnce is set if the last command has hardly waited. The next one is then tried before the leader is asked.
+	ServedAtOnce bool
 }
 
 // deadline returns the end of a timeout that begins now. A timeout of 0 has none.
@@ -87,19 +88,20 @@ func (w *Taker) Take(c *fanout.Client, s Session, args [][]byte, timeout time.Du
 		t.cmd.Args = stream.WithIDs(args, reply)
 	}
 	defer t.asked.leave()
-	for tryFirst := w.servedAtOnce; ; tryFirst = false {
+	for tryFirst := w.ServedAtOnce; ; tryFirst = false {
 		if !tryFirst {
 			if err := t.awaitData(); err != nil {
 				return nil, err
 			}
 		}
+		waited := c.Now() - t.since
 		reply, direct, err := t.takeData(tryFirst)
 		t.asked.leave()
 		switch {
 		case err != nil:
 			return nil, err
 		case !eval.IsNothing(reply):
-			w.servedAtOnce = direct && c.Now()-t.since < soon
+			w.ServedAtOnce = direct && waited < soon
 			return reply, nil
 		case !tryFirst && c.Now() >= t.until: // the leader has answered, so firstAnswer does not apply
 			return nil, ErrTimeout

@@ -6,7 +6,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/request"
 )
 
-// A command that waits for data is no part of a plan. If its keys lie in several tablets, it asks the leader of each source key
+// A command that waits for data is no part of a plan, except as a try (tries.go). If its keys lie in several tablets, it asks the leader of each source key
 // (Questions). When one of them has data, a pop tries its first keys in their tablet (FirstKeys), and then all keys at the
 // coordinator. So the priorities of the keys hold, and the first queue needs no coordinator.
 

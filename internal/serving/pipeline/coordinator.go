@@ -29,6 +29,8 @@ type Rules struct {
 	WatchTokens bool
 	// Enclose lets the short reads between two writes join their request.
 	Enclose bool
+	// Tries lets a write that waits for data share a request with other writes.
+	Tries bool
 }
 
 // Several stands for the tablet of a command whose keys lie in several.

@@ -139,6 +139,10 @@ func (p *Plan) Ended(r *Run) {
 			q.Failure.Outcome = request.Unknown
 		}
 	}
+	if q.Yields && !p.endTry(r) {
+		q.Replies, q.Values = nil, nil
+		return
+	}
 	p.looked = p.order.looks > 0
 	if q.Failure != nil {
 		if q.Coordinated && !slices.ContainsFunc(q.Commands, writeOfClient) {
@@ -206,7 +210,7 @@ func (r *Run) clear() {
 	clear(r.commands)
 	r.commands, r.request.Commands, r.answers, r.values, r.supply = r.commands[:0], nil, nil, nil, nil
 	r.bytes, r.alone, r.sought, r.cuts = 0, false, false, nil
-	r.follows, r.anywhere, r.looks, r.limit = false, false, false, 0
+	r.follows, r.anywhere, r.looks, r.limit, r.request.Yields = false, false, false, 0, false
 	r.encloses, r.behind, r.enclosable = false, nil, r.enclosable[:0]
 	for i := range r.own {
 		if cap(r.own[i]) > LongReply {

@@ -297,6 +297,10 @@ func (r *Router) attemptFailed(q *pendingRequest, m *wire.Response) {
 		r.finish(q, nil, refusedMerge)
 		return
 	}
+	if m.Outcome == request.Busy && q.yields() && len(q.req.Commands) > 1 {
+		r.finish(q, nil, refusedMerge)
+		return
+	}
 	if m.Outcome == request.Busy && q.yields() {
 		r.finish(q, [][]byte{[]byte(request.NoData)}, nil) // the client has to wait
 		return

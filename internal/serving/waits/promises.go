@@ -46,10 +46,7 @@ func claimOf(t uint32, condition *request.Command) claim {
 // conditionOf returns the condition of a command that waits for data. ok is false for all other commands.
 func conditionOf(commands []request.Command) (condition request.Command, ok bool) {
 	cmd := &commands[0]
-	if len(commands) > 1 || cmd.Spec == nil || cmd.Spec.Blocking == nil {
-		return request.Command{}, false
-	}
-	if _, waits := cmd.Spec.Blocking.Timeout(cmd.Args); !waits {
+	if len(commands) > 1 || !cmd.Waits() {
 		return request.Command{}, false
 	}
 	condition = request.NewCommand(cmd.Spec.Blocking.Condition(cmd.Args, 0, 0)...)
@@ -153,6 +150,9 @@ func (w *Waits) MustYield(t uint32, commands []request.Command) bool {
 	if len(w.keys) == 0 {
 		return false
 	}
+	if len(commands) > 1 {
+		return w.hasRivals(t, commands)
+	}
 	condition, ok := conditionOf(commands)
 	if !ok {
 		return false
@@ -166,6 +166,18 @@ func (w *Waits) MustYield(t uint32, commands []request.Command) bool {
 			return true
 		}
 		w.promise(t, &condition, cl)
+	}
+	return false
+}
+
+// hasRivals reports whether other clients wait for, or have a promise of, what one of the commands would take.
+func (w *Waits) hasRivals(t uint32, commands []request.Command) bool {
+	for i := range commands {
+		if condition, ok := conditionOf(commands[i : i+1]); ok {
+			if cl := claimOf(t, &condition); w.awaited(cl) || w.promised(cl) > 0 {
+				return true
+			}
+		}
 	}
 	return false
 }
