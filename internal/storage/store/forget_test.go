@@ -34,7 +34,7 @@ func TestForgottenKeysLeaveNoBucketsBehind(t *testing.T) {
 		return fmt.Appendf([]byte{'a', 0, byte(bucket * memtableShards)}, "%03d", i)
 	} // all in one shard
 	var want []string
-	for i := range 4 * fewUnsorted {
+	for i := range 32 {
 		for bucket := range 3 {
 			write(kv.Op{Kind: kv.Set, Key: key(bucket, i), Value: []byte("v"), New: true})
 		}
@@ -42,8 +42,8 @@ func TestForgottenKeysLeaveNoBucketsBehind(t *testing.T) {
 	}
 	write(kv.Op{Kind: kv.Set, Key: key(1, 999), Value: []byte("v"), New: true})
 	write(kv.Op{Kind: kv.Delete, Key: key(1, 999)})
-	for i := range 4 * fewUnsorted {
-		write(kv.Op{Kind: kv.Delete, Key: key(0, i)}, kv.Op{Kind: kv.Delete, Key: key(2, 4*fewUnsorted-1-i)})
+	for i := range 32 {
+		write(kv.Op{Kind: kv.Delete, Key: key(0, i)}, kv.Op{Kind: kv.Delete, Key: key(2, 31-i)})
 	}
 	write(kv.Op{Kind: kv.DeleteRange, Key: key(0, 0), Value: key(0, 999)})
 	var got []string
@@ -83,7 +83,7 @@ func TestScanOldSortsNothing(t *testing.T) {
 		}
 	}
 	wantScan("aaa=old bbb=new fff=old ")
-	if shard := (*s.memtables.Load())[0].shard(bucketOf("eee")); shard.waiting() == 0 {
+	if shard := (*s.memtables.Load())[0].shard(bucketOf("eee")); shard.waiting(bucketOf("eee")) == 0 {
 		t.Error("the scan has sorted the new keys")
 	}
 	s.activity.since = s.activity.since.Add(-calmAfter)

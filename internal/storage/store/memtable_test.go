@@ -147,7 +147,7 @@ func TestKeysThatWaitForTheirBucketAreFound(t *testing.T) {
 			ops = append(ops, setOp(fmt.Sprint(prefix, keys-i), "v"))
 		}
 		write(ops...)
-		if n := len((*s.memtables.Load())[0].shard(bucketOf(prefix)).unsorted); n != 100 {
+		if n := (*s.memtables.Load())[0].shard(bucketOf(prefix)).waiting(bucketOf(prefix)); n != 100 {
 			t.Fatalf("%d keys wait for their bucket, want 100", n)
 		}
 	}

@@ -312,23 +312,23 @@ func (c *cursor) fill() {
 	c.read, c.inside, c.below = c.buffer[:0], false, !c.bounded || c.bucket < bucketOf(c.upper)
 	s := c.table.shard(c.bucket)
 	s.mu.RLock()
-	if s.waiting() > 0 { // keys that arrive from now on are newer than the cursor
+	if s.waiting(c.bucket) > 0 { // keys that arrive from now on are newer than the cursor
 		s.mu.RUnlock()
-		c.table.sort(s)
+		s.sort(c.bucket)
 		s.mu.RLock()
 	}
 	defer s.mu.RUnlock()
 	b := s.buckets[c.bucket]
 	switch {
-	case b == nil:
+	case b == nil || b.sorted == nil:
 	case c.direction == ascending && c.bucket > bucketOf(c.lower):
-		b.Scan(c.visit)
+		b.sorted.Scan(c.visit)
 	case c.direction == ascending:
-		b.Ascend(c.lower, c.visit)
+		b.sorted.Ascend(c.lower, c.visit)
 	case c.bounded:
-		b.Descend(c.upper, c.visit)
+		b.sorted.Descend(c.upper, c.visit)
 	default:
-		b.Reverse(c.visit)
+		b.sorted.Reverse(c.visit)
 	}
 	c.buffer = c.read
 	c.load(s)

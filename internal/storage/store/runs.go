@@ -209,9 +209,9 @@ func (l *memtable) touches(first, last []byte) (found bool) {
 	}
 	id := bucketOf(first)
 	s := l.shard(id)
-	l.sort(s) // afterwards, no other goroutine changes the buckets
+	s.sort(id) // afterwards, no other goroutine changes the bucket
 	if b := s.buckets[id]; b != nil {
-		b.Ascend(string(first), func(key string, _ *item) bool {
+		b.sorted.Ascend(string(first), func(key string, _ *item) bool {
 			found = key <= string(last)
 			return false
 		})
