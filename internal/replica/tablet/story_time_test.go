@@ -136,6 +136,28 @@ func TestSlowSweepsRest(t *testing.T) {
 	}
 }
 
+// A search of cold slots finds few keys at a time, and their deletion takes long. The next sweep must not wait for a tick all the same.
+func TestSweepsOfFetchedKeysFollowEachOther(t *testing.T) {
+	w := grown(t, 1, 1, 1)
+	c, l := w.newClient(0), w.nodes[0]
+	l.tickAt = l.mono() + time.Hour // the test calls Sweep itself
+	for i := range 2 * scatteredSweep {
+		c.expect("+OK\r\n", "SET", key(fmt.Sprint(i)), "v", "PX", fmt.Sprint(1000+i%2*500))
+	}
+	firstHalf := l.group.clock.Now(l.mono()) + 1000
+	w.pass(2 * time.Second)
+	const took = 100 * time.Millisecond
+	begun, s := l.mono(), &l.group.clock.sweep
+	s.fetchedAt = firstHalf
+	l.do(func() { _, _ = l.group.Sweep(begun) })
+	w.pass(10 * time.Millisecond)
+	l.do(func() {
+		if more, err := l.group.Sweep(begun + took); !more || err != nil || s.restedAt > begun+2*took {
+			t.Errorf("more is %t, %v; the rest ends after %v", more, err, s.restedAt-begun)
+		}
+	})
+}
+
 // A cluster with a few large tablets deletes expired keys as fast as one with many small ones.
 func TestALargeTabletSweepsMore(t *testing.T) {
 	const keys = (2 + maxSweepScale) * sweepLimit

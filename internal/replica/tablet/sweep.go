@@ -17,16 +17,19 @@ const (
 	maxSweep      = 8192
 	// SweepAgain is the pause after which Sweep should be called again if it reports more.
 	SweepAgain = 20 * time.Millisecond
-	// After a sweep that took long, because the replicas had to read the expired data from their disks, they have sweepRest times as long
-	// for other work, but at most maxSweepRest. The rest ends when the writes have set sweepLimit expiries.
-	sweepRest    = 3
-	maxSweepRest = time.Second
+	// After a sweep that took long, the replicas have sweepRest times as long for other work, but at most maxSweepRest. The rest ends when
+	// the writes have set sweepLimit expiries. A sweep of fetched keys has kept no worker waiting, so it needs less.
+	sweepRest, fetchedSweepRest = 3, 1
+	maxSweepRest                = time.Second
+	// scatteredSweep is the number of fetched keys from which a sweep counts as full. A search ends early if each slot has few.
+	scatteredSweep = sweepLimit / 8
 )
 
 // sweep is the last deletion of expired data that this replica has proposed without a read.
 type sweep struct {
 	entry kv.Position // approximate
 	at    time.Duration
+	cold  bool // its keys were fetched
 	full  bool // there were at least sweepLimit keys, or as many new expiries
 	// underWay is set until Sweep has seen that the entry is applied. The next sweep begins at restedAt or later.
 	underWay bool
@@ -45,11 +48,15 @@ func (g *Group) Sweep(now time.Duration) (more bool, err error) {
 		return false, nil
 	}
 	if s.underWay && s.entry.Term == g.term {
+		patience, rest := g.cfg.Timing.Heartbeat, time.Duration(sweepRest)
+		if s.cold {
+			patience, rest = maxSweepRest, fetchedSweepRest
+		}
 		if s.entry.Index > g.head.applied.Index {
-			return now < s.at+g.cfg.Timing.Heartbeat, nil
+			return now < s.at+patience, nil
 		}
 		s.underWay = false
-		s.restedAt = now + min(sweepRest*(now-s.at-SweepAgain), maxSweepRest)
+		s.restedAt = now + min(rest*(now-s.at-SweepAgain), maxSweepRest)
 		if !s.full && !g.clock.moreExpired {
 			return false, nil
 		}
@@ -68,6 +75,7 @@ func (g *Group) Sweep(now time.Duration) (more bool, err error) {
 		scale := int(min(max(g.head.state.Sizes.Bytes.Total(), 0)>>30+1, maxSweepScale))
 		limit = min(scale*sweepLimit+2*added, maxSweep)
 	}
+	cold := s.fetchedAt != 0
 	if g.fetchesForSweep(&r, limit) {
 		return true, nil
 	}
@@ -82,7 +90,8 @@ func (g *Group) Sweep(now time.Duration) (more bool, err error) {
 	if g.Expire(now, keys) != request.Accepted {
 		return false, nil
 	}
-	*s = sweep{entry: kv.Position{Index: at, Term: g.term}, at: now, full: max(keys.Len(), added) >= sweepLimit, underWay: true}
+	full := max(keys.Len(), added) >= sweepLimit || cold && keys.Len() >= scatteredSweep
+	*s = sweep{entry: kv.Position{Index: at, Term: g.term}, at: now, cold: cold, full: full, underWay: true}
 	return true, nil
 }
 
