@@ -8,59 +8,14 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/core"
-	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/sim"
-	"github.com/quorddb/quord/internal/storage/kv"
 )
 
-// coldStore has only those records and elements in memory that were fetched since the last call of forget.
+// coldStore is a sim.ColdStore whose fetches do not end while hangs is set. hanging holds their ends.
 type coldStore struct {
-	kv.Store
-	inMemory map[string]bool
-	// waited lists the keys that were read from the disk outside of a fetch.
-	waited []string
-	// While hangs is set, fetches do not end. hanging holds their ends.
-	hangs, fetched bool
-	hanging        []func()
-}
-
-// largest ends the name of the largest collection. Each status reads its record, so a real store keeps that in memory.
-const largest = "hash"
-
-func (s *coldStore) forget() { s.inMemory, s.waited = map[string]bool{}, nil }
-
-func (s *coldStore) Cold() bool { return s.inMemory != nil }
-
-func (s *coldStore) Cached(key []byte) ([]byte, bool) {
-	value, err := s.Store.Get(key)
-	if area, _, isData := record.AreaOf(key); err != nil || !isData || area > record.Element || !s.Cold() || s.inMemory[string(key)] {
-		return value, true
-	}
-	return nil, false
-}
-
-func (s *coldStore) Get(key []byte) ([]byte, error) {
-	if _, cached := s.Cached(key); !cached && !strings.HasSuffix(string(key), largest) {
-		s.waited = append(s.waited, string(key))
-	}
-	return s.Store.Get(key)
-}
-
-func (s *coldStore) Fetch(jobs int, job func(kv.Reader, int)) {
-	for i := range jobs {
-		s.fetched = true
-		job(fetchingState{s.Store, s}, i)
-	}
-}
-
-type fetchingState struct {
-	kv.Reader
-	of *coldStore
-}
-
-func (f fetchingState) Get(key []byte) ([]byte, error) {
-	f.of.inMemory[string(key)] = true
-	return f.Reader.Get(key)
+	sim.ColdStore
+	hangs   bool
+	hanging []func()
 }
 
 // coldWorld is a cluster whose nodes have a coldStore.
@@ -72,11 +27,11 @@ type coldWorld struct {
 func newColdWorld(t *testing.T, nodes int) *coldWorld {
 	w := &coldWorld{stores: map[*sim.Machine]*coldStore{}}
 	w.world = newCluster(t, sim.Config{Seed: 1, Adjust: func(m *sim.Machine, cfg *core.Config) {
-		s, background := &coldStore{Store: cfg.Store}, cfg.Background
+		s, background := &coldStore{ColdStore: sim.ColdStore{Store: cfg.Store}}, cfg.Background
 		w.stores[m], cfg.Store, cfg.PageBytes = s, s, 1
 		cfg.Background = func(read func(time.Duration), done func()) {
-			background(func(now time.Duration) { s.fetched = false; read(now) }, func() {
-				if s.fetched && s.hangs {
+			background(func(now time.Duration) { s.Fetched = false; read(now) }, func() {
+				if s.Fetched && s.hangs {
 					s.hanging = append(s.hanging, done)
 					return
 				}
@@ -92,7 +47,7 @@ func newColdWorld(t *testing.T, nodes int) *coldWorld {
 func (w *coldWorld) forget() {
 	w.run(time.Second)
 	for _, s := range w.stores {
-		s.forget()
+		s.Forget()
 	}
 }
 
@@ -100,7 +55,7 @@ func (w *coldWorld) mustNotHaveWaited(what string) {
 	w.t.Helper()
 	w.run(time.Second)
 	for _, n := range w.nodes {
-		if waited := w.stores[n].waited; len(waited) > 0 {
+		if waited := w.stores[n].Waited; len(waited) > 0 {
 			w.t.Errorf("%s: the worker of %s has waited for the disk at %d keys, such as %q", what, n.Name(), len(waited), waited[0])
 		}
 	}
@@ -212,7 +167,7 @@ func TestTheStatusNamesADiskThatLimitsWrites(t *testing.T) {
 	for _, slow := range []bool{false, true, false} {
 		w.stores[n].hangs = slow
 		for range 16 {
-			w.stores[n].forget()
+			w.stores[n].Forget()
 			w.must(n, "INCR", key(0))
 			if !slow {
 				w.run(time.Second)

@@ -92,6 +92,7 @@ func (k *ColdKeys) AddEntry(encoded []byte) {
 	switch {
 	case err != nil: // its evaluation reports that, unless it is only large
 	case e.Kind == Write:
+		k.context.Time = max(k.context.Time, e.Time) // it decides which page takes the new expiry of a field
 		k.Add(e.Commands)
 	case e.Kind == Expiry:
 		k.addList(e.Commands)

@@ -1,0 +1,63 @@
+package sim
+
+import (
+	"strings"
+
+	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/storage/kv"
+)
+
+// ColdStore is a kv.Fetcher that finds the reads for which a worker would wait. After Forget, it has only those records and elements in
+// memory that were fetched.
+type ColdStore struct {
+	kv.Store
+	// Waited lists the keys that were read from the disk outside of a fetch.
+	Waited []string
+	// Fetched is set by each fetch.
+	Fetched  bool
+	inMemory map[string]bool
+}
+
+// Largest must end the name of the largest collection. Each status reads its record, so a real store keeps that in memory.
+const Largest = "hash"
+
+// Forget drops all data from memory, and empties Waited.
+func (s *ColdStore) Forget() { s.inMemory, s.Waited = map[string]bool{}, nil }
+
+// Cold implements kv.Fetcher.
+func (s *ColdStore) Cold() bool { return s.inMemory != nil }
+
+// Cached implements kv.Fetcher.
+func (s *ColdStore) Cached(key []byte) ([]byte, bool) {
+	value, err := s.Store.Get(key)
+	if area, _, isData := record.AreaOf(key); err != nil || !isData || area > record.Element || !s.Cold() || s.inMemory[string(key)] {
+		return value, true
+	}
+	return nil, false
+}
+
+// Get implements kv.Reader.
+func (s *ColdStore) Get(key []byte) ([]byte, error) {
+	if _, cached := s.Cached(key); !cached && !strings.HasSuffix(string(key), Largest) {
+		s.Waited = append(s.Waited, string(key))
+	}
+	return s.Store.Get(key)
+}
+
+// Fetch implements kv.Fetcher.
+func (s *ColdStore) Fetch(jobs int, job func(kv.Reader, int)) {
+	for i := range jobs {
+		s.Fetched = true
+		job(fetchingState{s.Store, s}, i)
+	}
+}
+
+type fetchingState struct {
+	kv.Reader
+	of *ColdStore
+}
+
+func (f fetchingState) Get(key []byte) ([]byte, error) {
+	f.of.inMemory[string(key)] = true
+	return f.Reader.Get(key)
+}
