@@ -42,9 +42,9 @@ type phase struct {
 func trials(keys int) []trial {
 	many := func(name, write, read string) trial {
 		return trial{name: name, peer: valkey, keys: keys, pipeline: 16, phases: []phase{
-			{name: "load", operation: write, operations: keys, inOrder: true, last: true, wanted: 0.4},
-			{name: "overwrite", operation: write, operations: keys * 4 / 5, last: true, wanted: 0.4},
-			{name: "read", operation: read, operations: keys * 4 / 5, wanted: 0.4},
+			{name: "load", operation: write, operations: keys, inOrder: true, last: true, wanted: 0.75},
+			{name: "overwrite", operation: write, operations: keys * 4 / 5, last: true, wanted: 0.75},
+			{name: "read", operation: read, operations: keys * 4 / 5, wanted: 0.75},
 		}}
 	}
 	strings := many("strings", "SET key:<k> <100B>", "GET key:<k>")

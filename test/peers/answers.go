@@ -44,6 +44,8 @@ func answers(o options, measured map[string]*results) (table string, complete bo
 	join := of("changes", changingName, oneJoin).changes
 	row("%s | %.0f s | p99 %d ms instead of %d, longest %d ms, %d failed", join.during.name, join.during.span.Seconds(),
 		join.during.p99.Milliseconds(), join.before.p99.Milliseconds(), join.during.longest.Milliseconds(), join.during.failed)
+	row("`quord backup` of %d MB in values of 1 kB, from one node | %.1f s | Valkey saves them in %.1f s",
+		o.copied, 1/of("archive", quordRestore, saving).perSecond, 1/of("archive", valkeyLoad, saving).perSecond)
 	row("`quord restore` of %d MB in values of 1 kB, into one node | %.0f s | Valkey loads them in %.0f s",
 		o.copied, 1/of("archive", quordRestore, loading).perSecond, 1/of("archive", valkeyLoad, loading).perSecond)
 	return out.String(), complete

@@ -20,7 +20,7 @@ import (
 	"github.com/quorddb/quord/test/workload"
 )
 
-// The group archive measures a full restore beside Valkey's load of the same keys, the lag of `quord backup --follow`, and the replay of its files.
+// The group archive measures a backup and its restore beside Valkey's SAVE and load of the same keys, the lag of `quord backup --follow`, and the replay of its files.
 
 const (
 	quordRestore = "Quord, 1 node, restore"
@@ -31,6 +31,7 @@ const (
 )
 
 var (
+	saving      = load{"save", 1}
 	loading     = load{"load", 1}
 	highestRate = load{"SET", 16}
 	archiving   = load{"archive", 16}
@@ -38,8 +39,8 @@ var (
 )
 
 func archiveSystems(o options) []system {
-	q := &quord{resp: resp{name: quordRestore, loads: []load{loading}}, nodes: 1}
-	v := &redisServer{resp: resp{name: valkeyLoad, loads: []load{loading}}, work: o.work, installed: valkeyProgram, flags: []string{"--enable-debug-command", "local"}}
+	q := &quord{resp: resp{name: quordRestore, loads: []load{saving, loading}}, nodes: 1}
+	v := &redisServer{resp: resp{name: valkeyLoad, loads: []load{saving, loading}}, work: o.work, installed: valkeyProgram, flags: []string{"--enable-debug-command", "local"}}
 	three := &quord{resp: resp{name: quordArchive, loads: []load{highestRate, archiving, replaying}}, nodes: 3}
 	values := copier{dataSet: quietValues}
 	return []system{driven{q, &q.resp, restorer{values, q}}, driven{v, &v.resp, reloader{values}}, driven{three, &three.resp, new(archiver)}}
@@ -60,15 +61,15 @@ func verb(ctx context.Context, args ...string) (out []byte, m measurement, err e
 	return out, measurement{operations: 1, perSecond: 1 / time.Since(begun).Seconds(), verbCPU: cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()}, nil
 }
 
-// restorer restores a backup into a new node.
+// restorer takes a backup, and restores it into a new node.
 type restorer struct {
 	copier
 	q *quord
 }
 
-func (r restorer) prepare(ctx context.Context, o options, server *resp, _ load) error {
-	if _, _, err := verb(ctx, "backup", filepath.Join(o.work, "backup"), "--addr", server.addrs[0]); err != nil {
-		return err
+func (r restorer) prepare(ctx context.Context, _ options, _ *resp, l load) error {
+	if l == saving {
+		return nil
 	}
 	if err := r.q.Stop(); err != nil {
 		return err
@@ -76,12 +77,16 @@ func (r restorer) prepare(ctx context.Context, o options, server *resp, _ load) 
 	return r.q.Start(ctx, 0)
 }
 
-func (restorer) run(ctx context.Context, o options, server *resp, _ load) (measurement, error) {
+func (restorer) run(ctx context.Context, o options, server *resp, l load) (measurement, error) {
+	if l == saving {
+		_, m, err := verb(ctx, "backup", filepath.Join(o.work, "backup"), "--addr", server.addrs[0])
+		return m, err
+	}
 	_, m, err := verb(ctx, "restore", filepath.Join(o.work, "backup"), "--addr", server.addrs[0])
 	return m, errors.Join(err, os.RemoveAll(filepath.Join(o.work, "backup")))
 }
 
-// reloader makes an empty Valkey load its file.
+// reloader makes Valkey save its keys, and load them when it is empty.
 type reloader struct{ copier }
 
 func patiently(ctx context.Context, server *resp, command ...any) error {
@@ -90,13 +95,19 @@ func patiently(ctx context.Context, server *resp, command ...any) error {
 	return client.Do(ctx, command...).Err()
 }
 
-func (reloader) prepare(ctx context.Context, _ options, server *resp, _ load) error {
-	return errors.Join(patiently(ctx, server, "SAVE"), patiently(ctx, server, "FLUSHDB"), patiently(ctx, server, "MEMORY", "PURGE"))
+func (reloader) prepare(ctx context.Context, _ options, server *resp, l load) error {
+	if l == saving {
+		return nil
+	}
+	return errors.Join(patiently(ctx, server, "FLUSHDB"), patiently(ctx, server, "MEMORY", "PURGE"))
 }
 
-func (reloader) run(ctx context.Context, _ options, server *resp, _ load) (measurement, error) {
-	begun := time.Now()
-	err := patiently(ctx, server, "DEBUG", "RELOAD", "NOSAVE")
+func (reloader) run(ctx context.Context, _ options, server *resp, l load) (measurement, error) {
+	begun, command := time.Now(), []any{"DEBUG", "RELOAD", "NOSAVE"}
+	if l == saving {
+		command = []any{"SAVE"}
+	}
+	err := patiently(ctx, server, command...)
 	return measurement{operations: 1, perSecond: 1 / time.Since(begun).Seconds()}, err
 }
 
@@ -194,6 +205,11 @@ func writeArchive(out io.Writer, o options, r *results) {
 	}
 	fmt.Fprint(out, details, head)
 	seconds := func(m measurement) float64 { return m.cpu * float64(m.operations) / 1e6 }
+	saved, compared := r.median(valkeyLoad, saving)
+	if m, ok := r.median(quordRestore, saving); ok && compared {
+		fmt.Fprintf(out, "| `quord backup` of %d values of 1,000 B, which Valkey saves in %.1f s | %.1f s, %.1f times | node %.1f s, command %.1f s | 2 times | %s |\n",
+			quietValues.count(o), 1/saved.perSecond, 1/m.perSecond, saved.perSecond/m.perSecond, seconds(m), m.verbCPU.Seconds(), verdict(saved.perSecond <= 2*m.perSecond))
+	}
 	theirs, compared := r.median(valkeyLoad, loading)
 	if compared {
 		fmt.Fprintf(out, "| Valkey loads %d values of 1,000 B | %.1f s | %.1f s | | |\n", quietValues.count(o), 1/theirs.perSecond, seconds(theirs))

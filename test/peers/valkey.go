@@ -34,7 +34,7 @@ var (
 var pipelineGoals = []struct {
 	pipeline    int
 	mean, worst float64
-}{{1, 0.85, 0.75}, {16, 0.8, 0.5}}
+}{{1, 0.95, 0.6}, {16, 0.85, 0.6}}
 
 func benchmarkLoads() (loads []load) {
 	for _, g := range pipelineGoals {

@@ -42,7 +42,7 @@ func serve(path, dir string, delay time.Duration) (*image, error) {
 			root.AddChild(imageName, root.NewPersistentInode(ctx, m, fs.StableAttr{Mode: syscall.S_IFREG}), true)
 		}
 		// Without the last two, the kernel would send a few requests at a time.
-		options.MountOptions = fuse.MountOptions{DirectMount: true, DisableXAttrs: true, MaxWrite: 1 << 20, MaxBackground: 512, ExtraCapabilities: fuse.CAP_ASYNC_DIO}
+		options.MountOptions = fuse.MountOptions{DirectMount: true, DisableXAttrs: true, DisableSplice: true, MaxWrite: 1 << 20, MaxBackground: 512, ExtraCapabilities: fuse.CAP_ASYNC_DIO}
 		m.server, err = fs.Mount(dir, root, &options)
 	}
 	if err != nil {
