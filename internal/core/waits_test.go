@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/sim"
 )
 
@@ -141,6 +142,13 @@ func TestNobodyOvertakesAClientThatWaits(t *testing.T) {
 		w.run(50 * time.Millisecond)
 		if hasty.Reply() != "_\r\n" {
 			t.Errorf("a client that has not waited gets %q", hasty.Reply())
+		}
+		tablet := slots.At(3)
+		commands := []request.Command{request.NewCommand([]byte("RPUSH"), []byte(k), []byte("b")), request.NewCommand([]byte("BLPOP"), []byte(k), []byte("0"))}
+		commands[0].Database, commands[1].Database = sim.DatabaseOf(k), sim.DatabaseOf(k)
+		try := n.Submit(&request.Request{Tablet: tablet.Tablet(), TabletEnd: tablet.End, Write: true, Yields: true, Commands: commands})
+		if w.run(50 * time.Millisecond); !try.Over() || try.Outcome() != request.Busy {
+			t.Errorf("a pipeline that has not waited gets %q", try.Reply())
 		}
 	}
 	if told(second) != 0 {
