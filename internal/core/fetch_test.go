@@ -101,11 +101,18 @@ func TestTheWorkerDeletesNoColdKeyUnfetched(t *testing.T) {
 	w := newColdWorld(t, 3)
 	w.load("fleeting", 100, "PX", "3000")
 	w.load("lasting", 300, "EX", "3000")
+	fields := []string{"HSET", sim.Largest}
+	for i := range 600 {
+		fields = append(fields, fmt.Sprint("field", i), strings.Repeat("v", 100))
+	}
+	w.must(w.nodes[0], fields...)
+	w.must(w.nodes[0], "HPEXPIRE", sim.Largest, "3000", "FIELDS", "3", "field7", "field300", "field500")
 	w.forget()
-	if w.run(4 * time.Second); w.keys() != 300 {
-		t.Fatalf("%d keys are left after the expiry, want 300", w.keys())
+	if w.run(4 * time.Second); w.keys() != 301 {
+		t.Fatalf("%d keys are left after the expiry, want 301", w.keys())
 	}
 	w.mustNotHaveWaited("expiry")
+	w.must(w.nodes[0], "DEL", sim.Largest)
 	for i, policy := range []string{"allkeys-lru", "volatile-ttl"} {
 		before := w.keys()
 		w.forget()

@@ -71,8 +71,8 @@ func (w *coldWalk) forget() (waited []string) {
 	return waited
 }
 
-// The walk with cold data: no command makes the worker of a leader or a follower wait for the disk. Otherwise it is as slow as one
-// thread can read, and holds up all other keys of the node.
+// The walk with cold data: no command makes the worker of a leader or a follower wait for a record or a page. Otherwise it is as slow as
+// one thread can read, and holds up all other keys of the node.
 func TestTheWalkWithColdData(t *testing.T) {
 	short.Skip(t, short.Size)
 	w := &coldWalk{t: t, stores: map[*sim.Machine]*sim.ColdStore{}}

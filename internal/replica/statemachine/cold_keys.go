@@ -49,6 +49,8 @@ const noRehearsal = -1
 type rehearsal struct {
 	command request.Command
 	wanted  bool
+	// expires is set if the only argument is a key whose fields may have expired.
+	expires bool
 }
 
 const (
@@ -89,15 +91,17 @@ func (k *ColdKeys) Reads() uint64 { return k.reads.Load() }
 func (k *ColdKeys) AddEntry(encoded []byte) {
 	buffer := CommandBuffer{Allowance: &Allowance{Bytes: len(encoded) + maxColdArguments*eval.ElementCost, Claim: func() bool { return false }}}
 	e, err := DecodeEntry(encoded, &buffer)
+	if err != nil {
+		return // its evaluation reports that, unless it is only large
+	}
+	k.context.Time = max(k.context.Time, e.Time) // it decides which pages the expiries of fields need
 	switch {
-	case err != nil: // its evaluation reports that, unless it is only large
 	case e.Kind == Write:
-		k.context.Time = max(k.context.Time, e.Time) // it decides which page takes the new expiry of a field
 		k.Add(e.Commands)
 	case e.Kind == Expiry:
-		k.addList(e.Commands)
+		k.addList(e.Commands, true)
 	case e.Kind == Eviction && len(e.Commands) > 0:
-		k.addList(e.Commands[1:])
+		k.addList(e.Commands[1:], false)
 	}
 }
 
@@ -152,7 +156,7 @@ func (k *ColdKeys) addCommand(c *request.Command, rehearse bool) {
 		return len(k.records) < maxColdKeys
 	})
 	if at != noRehearsal && (wanted || len(k.records) > before) {
-		k.rehearsals = append(k.rehearsals, rehearsal{*c, wanted})
+		k.rehearsals = append(k.rehearsals, rehearsal{command: *c, wanted: wanted})
 	}
 }
 
@@ -194,11 +198,16 @@ func (r *coldRecord) repeats(stored []byte, rehearsal int) bool {
 	return r.rehearsal == rehearsal && bytes.Equal(r.stored, stored)
 }
 
-func (k *ColdKeys) addList(keys KeyList) {
+func (k *ColdKeys) addList(keys KeyList, expires bool) {
 	for _, c := range keys {
 		database := k.context.Databases.client(record.Database(c.Database))
-		for _, key := range c.Args {
-			k.addKey(database, key, noRehearsal)
+		for i, key := range c.Args {
+			if !expires || len(k.rehearsals) >= maxColdKeys {
+				k.addKey(database, key, noRehearsal)
+				continue
+			}
+			wanted := k.addKey(database, key, len(k.rehearsals))
+			k.rehearsals = append(k.rehearsals, rehearsal{request.Command{Database: database, Args: c.Args[i : i+1]}, wanted, true})
 		}
 	}
 }
@@ -260,7 +269,7 @@ func (k *ColdKeys) Fetch() {
 		}
 	}
 	wanted := slices.DeleteFunc(k.rehearsals, func(r rehearsal) bool { return !r.wanted })
-	k.run(len(wanted), func(state kv.Reader, i int) { k.rehearse(state, &wanted[i].command) })
+	k.run(len(wanted), func(state kv.Reader, i int) { k.rehearse(state, &wanted[i]) })
 }
 
 // run runs jobs side by side. A job ends at its first panic, and so at its first error: its result does not matter, and with missing data
@@ -273,16 +282,21 @@ func (k *ColdKeys) run(jobs int, job func(state kv.Reader, i int)) {
 }
 
 // rehearse evaluates a command on a Tx that is never flushed, with no more work than a quick read.
-func (k *ColdKeys) rehearse(state kv.Reader, c *request.Command) {
-	r := &k.context
+func (k *ColdKeys) rehearse(state kv.Reader, what *rehearsal) {
+	r, c := &k.context, &what.command
 	v := k.data.newWriteView(&ApplyContext{
 		Tx: &Tx{store: state, maxCommand: rehearsalMemory}, Time: r.Time, MaxValue: min(r.MaxValue, rehearsalMemory), Memory: rehearsalMemory,
 		Format: max(r.Format, format.Oldest), Databases: r.Databases, Collections: previewCollections,
 	})
 	v.maxWork = Quick.maxWork()
 	v.m.save(&v.start)
-	begin(v, c)
-	v.evaluate(c)
+	if what.expires {
+		v.Select(c.Database)
+		v.expire(c.Args[0])
+	} else {
+		begin(v, c)
+		v.evaluate(c)
+	}
 	v.release()
 }
 
