@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+	"time"
 )
 
 // A pop that waits shares the entry of its pipeline while it finds data. Otherwise all later commands wait for it, as in Redis.
@@ -37,16 +38,28 @@ func TestPopsAmongWrites(t *testing.T) {
 		waiter.send("RPUSH {a}q one\r\nBLPOP {a}q 0\r\nBLPOP {a}q 0\r\nINCR {a}n\r\nSELECT 1\r\n")
 		blocked(1)
 		other.story("GET {a}n => (nil)\nRPUSH {a}q two => 1")
-		for _, want := range []string{"1", "[{a}q one]", "[{a}q two]", "1", "OK"} {
-			if got, err := c.replies.Read(); err != nil || shown(got.String()) != want {
-				t.Fatalf("the reply is %s, %v; want %s", got, err, want)
-			}
-		}
+		c.expect("1", "[{a}q one]", "[{a}q two]", "1", "OK")
 		c.story("SELECT 0 => OK\nFLUSHALL => OK")
+
+		shareEntries() // a client that has waited longer comes first, and a skipped reply stays skipped
+		(&client{t, other.conn, nil}).send("BLPOP {a}q 0\r\n")
+		eventually(t, "the other client waits", func() error {
+			return lacks(string(dialConsole(t, ms[1-i].addr).do("INFO clients").Text), "blocked_clients:1")
+		})
+		waiter.send("CLIENT REPLY SKIP\r\n")
+		dialConsole(t, m.addr).story("SET {a}pause 1 => OK")
+		waiter.send("RPUSH {a}q same same\r\nBLPOP {a}q 0\r\nPING\r\n")
+		c.expect("[{a}q same]", "PONG")
+		other.expect("[{a}q same]")
 
 		shareEntries()
 		compareWithLists(t, c, rand.New(rand.NewPCG(1, uint64(i))))
 		c.story("SELECT 0 => OK\nFLUSHALL => OK")
+
+		shareEntries() // the commands before an error of the protocol are executed
+		waiter.send("BLPOP {a}q 0.001\r\nRPUSH {a}q last\r\n*x\r\n")
+		c.expect("(nil)", "1", "ERR Protocol error: invalid multibulk length")
+		other.story("FLUSHALL => OK")
 	}
 }
 
@@ -89,10 +102,19 @@ func compareWithLists(t *testing.T, c *console, r *rand.Rand) {
 			lines, wanted = append(lines, line), append(wanted, want)
 		}
 		(&client{t, c.conn, nil}).send(strings.Join(lines, "\r\n") + "\r\n")
-		for i, want := range wanted {
-			if got, err := c.replies.Read(); err != nil || shown(got.String()) != want {
-				t.Fatalf("%q: reply %d is %s, %v; want %s", lines, i, got, err, want)
-			}
+		c.expect(wanted...)
+	}
+}
+
+// expect reads the next replies.
+func (c *console) expect(wanted ...string) {
+	c.t.Helper()
+	if err := c.conn.SetDeadline(time.Now().Add(eventTimeout)); err != nil {
+		c.t.Fatal(err)
+	}
+	for i, want := range wanted {
+		if got, err := c.replies.Read(); err != nil || shown(got.String()) != want {
+			c.t.Fatalf("reply %d is %s, %v; want %q", i, got, err, wanted)
 		}
 	}
 }

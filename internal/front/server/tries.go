@@ -32,7 +32,7 @@ func (c *session) planWaiting(b *batch, k *call, spec *eval.Spec, cmd resp.Comma
 		if !c.taker.ServedAtOnce || !spec.IsWrite() {
 			return false
 		}
-		if len(b.calls) > b.plan.Len()+1 || !c.fitsTry(b, spec, cmd) {
+		if len(b.calls) > b.plan.Len()+1 || b.calls[0].muted || !c.fitsTry(b, spec, cmd) {
 			if k = c.finishEarlier(b); c.quit || !c.fitsTry(b, spec, cmd) {
 				return false
 			}

@@ -31,7 +31,7 @@ const (
 	// would otherwise get nothing though there is data.
 	firstAnswer = time.Second
 	// soon is the time within which a command has hardly waited. The next one of the client probably will not, either, so it is
-	// tried at once.
+	// tried at once. The way to a far leader comes on top; it is about half the time of an attempt.
 	soon = 2 * time.Millisecond
 	// forever replaces a timeout of 0, and bounds all others, so that they can be added to the time.
 	forever = 100 * 365 * 24 * time.Hour
@@ -94,14 +94,14 @@ func (w *Taker) Take(c *fanout.Client, s Session, args [][]byte, timeout time.Du
 				return nil, err
 			}
 		}
-		waited := c.Now() - t.since
+		tried := c.Now()
 		reply, direct, err := t.takeData(tryFirst)
 		t.asked.leave()
 		switch {
 		case err != nil:
 			return nil, err
 		case !eval.IsNothing(reply):
-			w.ServedAtOnce = direct && waited < soon
+			w.ServedAtOnce = direct && tried-t.since < soon+(c.Now()-tried)/2
 			return reply, nil
 		case !tryFirst && c.Now() >= t.until: // the leader has answered, so firstAnswer does not apply
 			return nil, ErrTimeout

@@ -28,7 +28,8 @@ func (p *Plan) Fits(cmd *request.Command, size int, o Options) bool {
 // isPlainWrite reports whether a command is a write that needs nothing but the leader of the keys that it names.
 func (p *Plan) isPlainWrite(cmd *request.Command) bool {
 	s := cmd.Spec
-	return s.Where == eval.Tablet && s.IsWrite() && s.Flags&(eval.Internal|eval.Nested|eval.StaysAtTablet) == 0 &&
+	first, last, _ := s.KeyRange(cmd.Args) // without a key, Add would give the command a run of its own
+	return first <= last && s.Where == eval.Tablet && s.IsWrite() && s.Flags&(eval.Internal|eval.Nested|eval.StaysAtTablet) == 0 &&
 		!cmd.UsesOtherKeys() && !p.hasWritableKey(cmd) && !Moving(p.slots, cmd)
 }
 

@@ -1,8 +1,10 @@
 package pipeline
 
 import (
+	"math/rand/v2"
 	"testing"
 
+	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/request"
 )
 
@@ -26,10 +28,35 @@ func (c *cluster) try(lines ...string) int {
 func TestATryHasOnlyPlainWritesOfOneTablet(t *testing.T) {
 	c := newCluster(2)
 	a, b := c.key("a", 0), c.key("b", 1)
-	for _, last := range []string{"GET " + a, "INCR " + b, "BLPOP " + a + " " + b + " 0", "EVAL return~1 1 " + a, "INCR " + a + " & INCR " + a} {
+	for _, last := range []string{"GET " + a, "INCR " + b, "LMPOP 0 " + a + " LEFT", "BLPOP " + a + " " + b + " 0", "EVAL return~1 1 " + a, "INCR " + a + " & INCR " + a} {
 		if n := c.try("RPUSH "+a+" x", "BLPOP "+a+" 0", "INCR "+a, last); n != 3 {
 			t.Errorf("with %s at the end, %d commands fit, want 3", last, n)
 		}
+	}
+}
+
+// A second run would be executed although the try has given up its commands, and so twice.
+func TestWhatFitsATryJoinsItsRun(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 1))
+	c := newCluster(2)
+	words := []string{c.key("a", 0), c.key("a", 0), c.key("b", 1), "0", "1", "2", "-1", "LEFT", "STORE", "STREAMS", "DB"}
+	fit := 0
+	for _, spec := range command.List() {
+		for range 100 {
+			line := spec.Name
+			for range r.IntN(7) {
+				line += " " + words[r.IntN(len(words))]
+			}
+			if s, _ := command.Check(parse(line).Args, nil); s == nil || c.try("BLPOP "+words[0]+" 0", line) < 2 {
+				continue
+			}
+			if fit++; c.plan.used != 1 {
+				t.Errorf("%s has a run of its own", line)
+			}
+		}
+	}
+	if fit < 100 {
+		t.Errorf("only %d commands fit", fit)
 	}
 }
 
