@@ -14,7 +14,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorddb/quord/internal/base/admin"
-	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/node/config"
 )
 
@@ -64,6 +63,8 @@ func (a *app) probe() *cobra.Command {
 			return usagef("--wait %v: want 0 or more", p.wait)
 		case p.name != "" && p.wait == 0:
 			return usagef("--while-resolves extends a wait: want --wait too")
+		case p.until != "" && p.wait == 0:
+			return usagef("--until-gone shortens a wait: want --wait too")
 		}
 		if !direct && t.source == nodeVariable {
 			fmt.Fprintf(a.err, "quord: asking %s\n", t.described())
@@ -90,6 +91,7 @@ func (a *app) probe() *cobra.Command {
 	cmd.Flags().StringVar(&addr, "http-addr", "127.0.0.1:7379", "the node's address for HTTP: `host:port`")
 	cmd.Flags().DurationVar(&p.wait, "wait", 0, "how long to ask again after a no")
 	cmd.Flags().StringVar(&p.name, "while-resolves", "", "--wait begins anew after each no while this `host` has addresses, such as a Service of other pods")
+	cmd.Flags().StringVar(&p.until, "until-gone", "", "--wait ends early if this `host` no longer exists, such as a Service that was uninstalled")
 	config.AcceptDays(cmd.Flags())
 	return cmd
 }
@@ -119,7 +121,7 @@ func (t *target) httpAddr(ctx context.Context) (string, error) {
 
 // variableIsHere reports whether nodeVariable names a node on this machine. If it names another one, it says that this is ignored.
 func (a *app) variableIsHere() bool {
-	url, _, err := client.ParseAddress(a.variable(nodeVariable))
+	url, _, err := a.parseAddress(a.variable(nodeVariable))
 	if a.variable(nodeVariable) == "" || err != nil {
 		return false
 	}
@@ -143,18 +145,22 @@ type patience struct {
 	// name, if not empty, is a host. While it has addresses, the wait counts from the node's latest no. So a pod that is to stop stays as
 	// long as other pods go on and need it, but not if all of them stop, and not if its node hangs.
 	name string
+	// until, if not empty, is a host whose removal ends the wait. Nobody needs the pods of a cluster that is being uninstalled.
+	until string
 }
 
-// renews reports whether the wait begins anew after an error of askPage. A resolver that fails counts as a name with addresses.
+// renews reports whether the wait begins anew after an error of askPage.
 func (p patience) renews(ctx context.Context, err error) bool {
-	if p.name == "" || !errors.As(err, new(refusal)) {
-		return false
-	}
+	return p.name != "" && errors.As(err, new(refusal)) && !isGone(ctx, p.name)
+}
+
+// isGone reports whether a host has no addresses. If the resolver fails, the host still counts as there.
+func isGone(ctx context.Context, host string) bool {
 	ctx, cancel := context.WithTimeout(ctx, probeWithin)
 	defer cancel()
 	var failure *net.DNSError
-	_, err = net.DefaultResolver.LookupHost(ctx, p.name)
-	return !errors.As(err, &failure) || !failure.IsNotFound
+	_, err := net.DefaultResolver.LookupHost(ctx, host)
+	return errors.As(err, &failure) && failure.IsNotFound
 }
 
 // refusal is the text of a page that answers no.
@@ -166,6 +172,9 @@ func (r refusal) Error() string { return string(r) }
 func awaitYes(ctx context.Context, p patience, ask func(context.Context) (string, error)) (answer string, err error) {
 	for end := time.Now().Add(p.wait); ; {
 		answer, err = ask(ctx)
+		if err != nil && p.until != "" && isGone(ctx, p.until) {
+			return "", fmt.Errorf("%s no longer exists, so the wait ends: %w", p.until, err)
+		}
 		if p.renews(ctx, err) {
 			end = time.Now().Add(p.wait)
 		} else if err == nil || !time.Now().Before(end) {

@@ -38,6 +38,10 @@ func TestProbe(t *testing.T) {
 		{"healthz --wait 50ms --while-resolves no..name", exitFailed, "quord: no\n"}, // no resolver is asked for such a name
 		{"servingz --wait 50ms --while-resolves localhost", exitFailed, "404 Not Found\n"},
 		{"healthz --while-resolves localhost", exitUsage, "want --wait too"},
+		{"healthz --wait 1d --while-resolves localhost --until-gone localhost", exitDone, "yes\n"},
+		{"healthz --wait 1d --while-resolves localhost --until-gone no..name", exitFailed, "no..name no longer exists, so the wait ends: no\n"},
+		{"readyz --wait 1d --until-gone no..name", exitDone, "yes\n"},
+		{"healthz --until-gone localhost", exitUsage, "want --wait too"},
 		{"metrics", exitUsage, "allowed are healthz readyz servingz expendable"},
 		{"readyz --wait -1s", exitUsage, "--wait"},
 		{"readyz --http-addr 7379", exitUsage, "want host:port"},

@@ -63,7 +63,7 @@ func (a *app) serve() *cobra.Command {
 			if err = a.runNode(cmd.Context(), cfg, log, a.open, ready); cfg.StayDown && node.IsGone(err) {
 				return finalError{err}
 			}
-			return err
+			return standalone.WithOwner(err, cfg.Dir)
 		},
 	}
 	config.Flags(cmd.Flags())

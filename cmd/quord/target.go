@@ -2,11 +2,13 @@ package main
 
 import (
 	"cmp"
+	"regexp"
 	"strings"
 	"time"
 
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/deployment"
+	"github.com/quorddb/quord/internal/node/config"
 	"github.com/spf13/cobra"
 )
 
@@ -29,7 +31,7 @@ type target struct {
 // targetFlags adds the flags for talking to a node to cmd.
 func (a *app) targetFlags(cmd *cobra.Command) *target {
 	t := &target{}
-	cmd.Flags().StringVar(&t.addr, "addr", "127.0.0.1:6379", "the node's address for Redis clients: `host:port`, a host, or a redis:// URL; without it, "+nodeVariable+" counts")
+	cmd.Flags().StringVar(&t.addr, "addr", "127.0.0.1:6379", "the node's address for Redis clients: `host:port`, a host, a redis:// URL, or the path of the node's YAML file; without it, "+nodeVariable+" counts")
 	cmd.Flags().StringVar(&t.user, "user", "", "log in as this user (default QUORD_USER, or else the default user)")
 	cmd.Flags().StringVar(&t.password, "password", "", "the user's password (default QUORD_PASSWORD)")
 	jsonFlag(cmd, &t.asJSON)
@@ -38,7 +40,7 @@ func (a *app) targetFlags(cmd *cobra.Command) *target {
 		if addr := a.variable(nodeVariable); addr != "" && !cmd.Flags().Changed("addr") {
 			t.source, t.addr = nodeVariable, addr
 		}
-		if t.url, t.named, err = client.ParseAddress(t.addr); err != nil {
+		if t.url, t.named, err = a.parseAddress(t.addr); err != nil {
 			return usagef("%s: %w", t.source, err) // without the value, which may contain a password
 		}
 		if t.source == nodeVariable {
@@ -61,6 +63,19 @@ func (a *app) targetFlags(cmd *cobra.Command) *target {
 	}
 	a.tlsFlags(cmd, t)
 	return t
+}
+
+// settingsFile matches the path of a node's settings. No host has a slash, and every URL has a colon.
+var settingsFile = regexp.MustCompile(`^[^:@]*/[^:@]*\.ya?ml$`)
+
+// parseAddress is like client.ParseAddress, but also takes the path of a node's settings. So the units of the packages find their node.
+func (a *app) parseAddress(text string) (l client.Login, named bool, err error) {
+	if settingsFile.MatchString(text) {
+		if text, err = config.AddrOf(text, a.environ); err != nil {
+			return client.Login{}, false, err
+		}
+	}
+	return client.ParseAddress(text)
 }
 
 // described returns the address, and says if it comes from the environment.

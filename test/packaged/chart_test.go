@@ -247,7 +247,9 @@ func TestChartKeepsANeededNode(t *testing.T) {
 		return nil
 	})
 	hook := release.container().Lifecycle.PreStop.Exec.Command
-	n.aliases = map[string]*container{"quord-staying." + namespace + ".svc.cluster.local": staying}
+	n.aliases = map[string]*container{
+		"quord-staying." + namespace + ".svc.cluster.local": staying, "quord-peers." + namespace + ".svc.cluster.local": staying,
+	}
 	n.writeHosts()
 	ended := make(chan error, 1)
 	go func() {

@@ -31,7 +31,7 @@ resources:
 # `required` gives each node a machine of its own. `preferred` also fits a Kubernetes with fewer machines.
 antiAffinity: required
 # A pod that is to stop waits until the cluster can do without it: up to neededWaitSeconds while other pods go on serving, and
-# up to stopWaitSeconds if none does, or if its own node does not answer.
+# up to stopWaitSeconds if none does, or if its own node does not answer. After `helm uninstall` it does not wait.
 neededWaitSeconds: 86400
 stopWaitSeconds: 300
 

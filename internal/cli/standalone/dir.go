@@ -39,7 +39,7 @@ type Dir struct {
 // OpenDir makes a place for the node below the directory of Redis, and decides whether this start imports. The caller must close the
 // result.
 func OpenDir(path string, files redisconf.Files) (_ *Dir, err error) {
-	defer func() { err = withOwner(err, path) }()
+	defer func() { err = WithOwner(err, path) }()
 	d := &Dir{Path: filepath.Join(path, nodeDir), redis: redisDir{path, files}}
 	if _, err := os.ReadDir(path); err != nil { // a mistyped path must not become an empty database
 		return nil, fmt.Errorf("dir: %w", err)
@@ -202,15 +202,4 @@ func syncPath(path string) error {
 		return err
 	}
 	return errors.Join(f.Sync(), f.Close())
-}
-
-// withOwner adds advice to an error about permissions. The images of Redis and Quord run as different users.
-func withOwner(err error, dir string) error {
-	var s syscall.Stat_t
-	if !errors.Is(err, fs.ErrPermission) || syscall.Stat(dir, &s) != nil || int(s.Uid) == os.Getuid() {
-		return err
-	}
-	return fmt.Errorf("%w\n%s belongs to the user %d, and this process to %d: run it as the owner, or change the owner. "+
-		"For a volume of Docker, run this once: docker run --rm -v VOLUME:/data busybox chown -R %[4]d:%[5]d /data",
-		err, dir, s.Uid, os.Getuid(), os.Getgid())
 }

@@ -171,8 +171,18 @@ func TestAdviceForAnotherOwner(t *testing.T) {
 		dir = "/" // the test is not root
 	}
 	want := fmt.Sprintf("chown -R %d:%d /data", os.Getuid(), os.Getgid())
-	if err := withOwner(fs.ErrPermission, dir); !strings.HasSuffix(err.Error(), want) {
+	if err := WithOwner(fs.ErrPermission, dir); !strings.HasSuffix(err.Error(), want) {
 		t.Errorf("got %v, want %s", err, want)
+	}
+	data := filepath.Join(dir, "new/data")
+	for path, advises := range map[string]bool{data + "/store/LOCK": true, filepath.Dir(data): true, data + "-tls.key": false} {
+		err := WithOwner(&fs.PathError{Op: "open", Path: path, Err: fs.ErrPermission}, data)
+		if strings.Contains(err.Error(), "\n"+dir+" belongs to") != advises {
+			t.Errorf("%s should get advice (%t): %v", path, advises, err)
+		}
+	}
+	if err := WithOwner(os.NewSyscallError("bind", fs.ErrPermission), dir); strings.Contains(err.Error(), "belongs") {
+		t.Errorf("a port gets advice for a volume: %v", err)
 	}
 }
 

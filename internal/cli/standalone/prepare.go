@@ -43,7 +43,7 @@ func (d *Dir) Prepare(ctx context.Context, s *redisconf.Settings, connect func()
 		}
 		return ctx.Err()
 	case err != nil || d.source == "":
-		return withOwner(err, d.redis.path)
+		return WithOwner(err, d.redis.path)
 	}
 	return d.finishImport()
 }

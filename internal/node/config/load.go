@@ -256,3 +256,28 @@ func unknown(name, source string, allowed []string) error {
 	}
 	return &Error{Key: name, Source: source, Unknown: true, Want: want}
 }
+
+// AddrOf returns the address at which this machine reaches the node that runs with a file of settings and an environment. It may lack
+// the port. AddrOf checks no other setting, because a client may lack the node's secrets.
+func AddrOf(file string, environ []string) (string, error) {
+	values, err := readSettings(file, readFile)
+	if err != nil {
+		return "", err
+	}
+	text, given := values["addr"].(string)
+	if !given {
+		text = find("addr").def
+	}
+	for _, variable := range environ {
+		if value, is := strings.CutPrefix(variable, envName("addr")+"="); is {
+			text = value
+		}
+	}
+	if err := setAddr(new(string), text); err != nil {
+		return "", &Error{Key: "addr", Source: "file " + file, Want: err.Error()}
+	}
+	if strings.HasPrefix(text, ":") {
+		text = "127.0.0.1" + text
+	}
+	return text, nil
+}

@@ -11,7 +11,7 @@ spec:
   - {name: cluster, port: 8379, targetPort: cluster}
   - {name: sentinel, port: 26379, targetPort: sentinel}
 ---
-# For the names of the pods. Nodes must find each other before they are ready.
+# For the names of the pods. Nodes must find each other before they are ready. Without this Service, a pod stops at once.
 apiVersion: v1
 kind: Service
 metadata:

@@ -122,6 +122,7 @@ spec:
               - probe
               - expendable
               - --wait={{ .Values.stopWaitSeconds }}s
+              - --until-gone={{ include "quord.domain" . }}.
               {{- if $stays }}
               - --while-resolves={{ include "quord.name" . }}-staying.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}.
               {{- end }}
