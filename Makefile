@@ -18,7 +18,7 @@ ARGS ?=
 # real time: they run at the lowest priority while the others wait for elections and timeouts.
 CHECK_STAGES := race-live differential e2e examples
 CHECK_BESIDE := lint unit race-calm purego
-SOAK_STAGES := s3 copies failover regions watched story chaos upgrade portable aging packaged misses seeds mutants fuzz
+SOAK_STAGES := s3 copies failover regions watched story chaos upgrade portable aging packaged systemd podman kubernetes misses seeds mutants fuzz
 SOAK_BESIDE := race-long worlds power arm64 amd64v3 sim footprint cross
 SOAK_AFTER := short-day overload repeat
 
@@ -69,8 +69,9 @@ TARGETS :=
 OUT := dist
 
 .PHONY: dist
-dist: ## the files of a release in dist/: binaries, deb, rpm, images, chart (VERSION=v1.2.3 TARGETS='linux/amd64')
-	@go -C tools run ./dist -root .. -out '$(OUT)' -version '$(VERSION)' $(if $(TARGETS),-targets '$(TARGETS)')
+dist: ## the files of a release in dist/: binaries, deb, rpm, images, chart (VERSION=v1.2.3 TARGETS='linux/amd64'; PGO=off saves minutes)
+	@go -C tools run ./dist -root .. -out '$(OUT)' -version '$(VERSION)' $(if $(TARGETS),-targets '$(TARGETS)') \
+		$(if $(filter PGO=off,$(MAKEOVERRIDES)),-pgo=false)
 
 .PHONY: busybox
 busybox: ## gets the shell for the image VERSION-redis of `make dist`, from Debian
@@ -281,6 +282,31 @@ packaged: packages ## installs the deb, and starts nodes from the image, the com
 
 cross: ## builds the release for all systems and processors, into bin/cross
 	@$(MAKE) --no-print-directory dist OUT=bin/cross
+
+# The manual's tasks in the real places. Each needs root, and takes some of the steps with ARGS='-steps upgrade,standby'.
+PLACE = cd test && $(GOTEST) -count 1 -v -timeout $(SOAK_TIMEOUT) -tags soak ./places -place $@ $(ARGS)
+
+.PHONY: systemd podman kubernetes for-places
+systemd: for-places ## the deb under a real systemd: a kill, an upgrade, a fourth node, a lost disk, a backup, a standby (some: ARGS='-steps kill,disk')
+	@tools/debian-packages.sh mmdebstrap=mmdebstrap systemd-nspawn=systemd-container pgrep=procps
+	@tools/debian-root.sh bin/tools/debian systemd dbus procps redis-server
+	$(PLACE)
+
+podman: for-places ## the same with the images, under podman with Compose
+	@tools/debian-packages.sh podman=podman runc=runc iptables=iptables /usr/lib/podman/netavark=netavark /usr/lib/podman/aardvark-dns=aardvark-dns
+	@tools/conda.sh compose 5 docker-compose
+	$(PLACE)
+
+kubernetes: for-places ## the same with the chart, in a Kubernetes of one machine
+	@tools/debian-packages.sh podman=podman runc=runc iptables=iptables containerd=containerd /usr/lib/cni/bridge=containernetworking-plugins openssl=openssl
+	@tools/conda.sh helm 4 kubernetes-helm
+	@tools/conda.sh kubernetes 1.34 kubernetes-server kubernetes-node=1.34 kubernetes-client=1.34 etcd coredns
+	$(PLACE)
+
+for-places:
+	@tools/debian-packages.sh catatonit=catatonit ip=iproute2
+	@tools/busybox.sh bin/tools/busybox $$(go env GOARCH)
+	@$(MAKE) --no-print-directory dist OUT=bin/places/current VERSION=v0.0.2 TARGETS=linux/$$(go env GOARCH) PGO=off
 
 .PHONY: job
 job: packages ## the main job alone, with its report (UPGRADE=1: on a cluster of the last release, upgraded meanwhile; ROUND_TRIP=30ms: with far nodes; SLOW_DISK=1: on a slow disk, as root)

@@ -6,4 +6,5 @@
 //
 // Neither systemd nor Kubernetes runs. A unit's command runs as its user under strace, and its system calls are compared with
 // the unit's filter. A container is the unpacked image as the root of a process, with a network namespace and a file of hosts.
+// Package places runs the real ones.
 package packaged

@@ -13,14 +13,18 @@ import (
 const replyTimeout = 20 * time.Second
 
 // NewClient returns a client of one node that never retries a command. The workloads themselves decide which commands
-// are safe to retry.
+// are safe to retry. The address of a node with a password is a URL.
 func NewClient(addr string, connections int) *redis.Client {
 	return newClient(addr, connections, replyTimeout)
 }
 
 func newClient(addr string, connections int, reply time.Duration) *redis.Client {
+	login, err := redis.ParseURL(addr)
+	if err != nil {
+		login = &redis.Options{Addr: addr}
+	}
 	return redis.NewClient(&redis.Options{
-		Addr: addr, Protocol: 3, PoolSize: connections, MaxRetries: -1, DialerRetries: 1,
+		Addr: login.Addr, Password: login.Password, Protocol: 3, PoolSize: connections, MaxRetries: -1, DialerRetries: 1,
 		DialTimeout: time.Second, ReadTimeout: reply, WriteTimeout: reply, PoolTimeout: reply,
 	})
 }

@@ -29,7 +29,7 @@ func (r *release) compile(target string) (binary, error) {
 	system, arch, _ := strings.Cut(target, "/")
 	b := binary{system: system, arch: arch, dir: filepath.Join(r.work, system+"_"+arch)}
 	profile := "off" // see PGO in the Makefile
-	if arch == "amd64" {
+	if r.pgo && arch == "amd64" {
 		profile = product + "/amd64.pgo"
 	}
 	_, err := output(environment(system, arch), "go", "build", "-trimpath", "-buildvcs=false", "-pgo", profile, "-o", filepath.Join(b.dir, "quord"),

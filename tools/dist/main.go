@@ -26,14 +26,15 @@ func main() {
 	out := flag.String("out", "dist", "the `directory` for the files; it replaces an earlier release")
 	version := flag.String("version", "", "the version, such as v1.2.3 (default: the tag of the commit, or Go's name for it)")
 	targets := flag.String("targets", strings.Join(allTargets, " "), "the systems and processors")
+	pgo := flag.Bool("pgo", true, "use the compiler's profile, which takes minutes")
 	flag.Parse()
-	if err := run(*root, *out, *version, strings.Fields(*targets)); err != nil {
+	if err := run(*root, *out, *version, strings.Fields(*targets), *pgo); err != nil {
 		fmt.Fprintln(os.Stderr, "dist:", err)
 		os.Exit(1)
 	}
 }
 
-func run(root, out, version string, targets []string) error {
+func run(root, out, version string, targets []string, pgo bool) error {
 	if err := os.Chdir(root); err != nil {
 		return err
 	}
@@ -44,6 +45,7 @@ func run(root, out, version string, targets []string) error {
 	if err != nil {
 		return err
 	}
+	r.pgo = pgo
 	if err := checkReplaceable(out); err != nil {
 		return err
 	}

@@ -19,6 +19,7 @@ type release struct {
 	version string // as Go names it: v1.2.3
 	commit  string
 	time    time.Time // of the commit
+	pgo     bool      // whether the compiler uses its profile
 	work    string    // the directory for intermediate files
 	out     string    // the directory for the results
 
