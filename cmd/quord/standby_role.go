@@ -66,7 +66,7 @@ func (a *app) standbyFollow() *cobra.Command {
 	noIndexesFlag(cmd, &r.Only.NoIndexes)
 	cmd.Flags().StringVar(&discard, "discard-writes", "", "replace the keys of a cluster that programs have used. It counts once; the next time it needs a `number`, which the refusal names")
 	cmd.Flags().Lookup("discard-writes").NoOptDefVal = firstDiscard
-	cmd.Flags().BoolVar(&r.DryRun, "dry-run", false, "change nothing; compare once, and name the keys that would be deleted")
+	cmd.Flags().BoolVar(&r.DryRun, "dry-run", false, "change nothing; compare once, and name the keys that would be deleted or overwritten")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		d, err := parseDiscard(discard)
 		if err != nil {

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/policy"
@@ -78,13 +77,4 @@ func TestNoAdviceToStartANodeAtATakenAddress(t *testing.T) {
 	if strings.Contains(why, "start") || !strings.Contains(why, "where node "+n.Node().Short()+" runs now") || !strings.Contains(why, "quord remove "+old.Short()) {
 		t.Errorf("the status says:\n%s", why)
 	}
-}
-
-// A hint is acknowledged without a tablet, so the tablets of a standby cannot refuse it in time.
-func TestAStandbyTakesNoHints(t *testing.T) {
-	w := newCarts(t, sim.Config{Seed: 1}, 3)
-	w.changeParameter(admin.StandbyParameter, `{"period":1}`)
-	w.run(time.Second)
-	w.part(w.nodes[0])
-	w.script(w.nodes[0], "SET cart:n 1 -> -CLUSTERDOWN")
 }

@@ -5,10 +5,10 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/role"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/core"
 )
@@ -45,12 +45,10 @@ func (b *backend) SetParameters(ctx context.Context, values map[string]string) e
 // isProgress reports whether new parameters only tell how far a restore or a standby has come. They change no node's behaviour, so the
 // command need not wait until all nodes know them.
 func isProgress(old, values map[string]string) bool {
-	values = maps.Clone(values)
-	delete(values, admin.WasStandbyParameter) // it comes with each record of a follower
 	for _, name := range []string{admin.RestoreParameter, admin.StandbyParameter, admin.PromotionParameter, admin.PromotingParameter} {
 		if len(values) == 1 && values[name] != "" && old[name] != "" {
 			now, before := admin.BackupsOf(values), admin.BackupsOf(map[string]string{name: old[name]})
-			return now.Leeway() == before.Leeway() && now.Standby.IsRole() == before.Standby.IsRole()
+			return now.Leeway() == before.Leeway()
 		}
 	}
 	return false
@@ -58,10 +56,10 @@ func isProgress(old, values map[string]string) bool {
 
 // RecordAttempt implements server.Backend. It waits for this node's copy of the registry, so that the new attempt reads all changes of the
 // earlier ones.
-func (b *backend) RecordAttempt(ctx context.Context, attempt uint32) error {
-	values := map[string]string{registry.LatestAttempt: strconv.FormatUint(uint64(attempt), 10)}
-	return b.changeHere(ctx, registry.Command{SetParameters: &registry.SetParameters{Values: values}}, func(r *registry.Registry) bool {
-		return r.Parameters()[registry.LatestAttempt] == values[registry.LatestAttempt]
+func (b *backend) RecordAttempt(ctx context.Context, attempt uint32, reached role.Role) error {
+	change := registry.RecordAttempt(attempt, reached)
+	return b.changeHere(ctx, change, func(r *registry.Registry) bool {
+		return r.Parameters()[registry.LatestAttempt] == change.SetParameters.Values[registry.LatestAttempt]
 	})
 }
 

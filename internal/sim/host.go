@@ -79,6 +79,14 @@ func (m *Machine) call(c *Call, args []string, command func(c *fanout.Client) ([
 	return c
 }
 
+// Execute runs a command on many tablets for a client whose writes belong to an attempt, or to none. The reply is OK, or the command's error.
+func (m *Machine) Execute(attempt uint32, command func(c *fanout.Client) error) *Call {
+	return m.call(&Call{}, []string{"a command on many tablets"}, func(c *fanout.Client) ([]byte, error) {
+		c.Attempt = attempt
+		return resp.AppendOK(nil), command(c)
+	})
+}
+
 // resume runs the command until its next wait.
 func (h *host) resume() {
 	h.running = true

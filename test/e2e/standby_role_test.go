@@ -2,6 +2,8 @@ package e2e
 
 import (
 	"context"
+	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -61,6 +63,9 @@ func TestAStandbyIsARole(t *testing.T) {
 	f = spare.startFollower(ctx, t, source, "--keyspaces", "--users")
 	spare.wantAt(ctx, t, "a", "2")
 	refusesWrites()
+	replaced := f
+	f = spare.startFollower(ctx, t, source, "--keyspaces", "--users")
+	replaced.await(ctx, "only one follower may run", 1)
 
 	source.do(ctx, t, "SET a 3")
 	spare.wantAt(ctx, t, "a", "3")
@@ -73,7 +78,8 @@ func TestAStandbyIsARole(t *testing.T) {
 	expect(ctx, t, spare.Node, 0, "is promoted", "standby", "promote")
 	expect(ctx, t, spare.Node, 1, "want --discard-writes", "standby", "follow", source.dest)
 	expect(ctx, t, spare.Node, 1, "no longer a standby", "restore", source.dest, "--follow", "--replace", "--delete-surplus")
-	expect(ctx, t, spare.Node, 0, `"job" in database 0`, "standby", "follow", source.dest, "--discard-writes", "--dry-run")
+	const lost = "  \"job\" in database 0\nquord: the target has other values of these, and would lose them:\n  \"a\" in database 0\n"
+	expect(ctx, t, spare.Node, 0, lost, "standby", "follow", source.dest, "--discard-writes", "--dry-run")
 	spare.wantAt(ctx, t, "a", "new")
 
 	// The follower dies, so the promotion needs the archive.
@@ -115,4 +121,60 @@ func TestAPromotionWithoutTheArchive(t *testing.T) {
 		t.Errorf("the follower ends with %v:\n%s", err, f.output())
 	}
 	spare.wantAt(ctx, t, "a", "new")
+}
+
+// The follower is killed right after a copy, and the archive then loses the file with that change. The standby has its only copy.
+func TestAShortArchiveDoesNotSetAStandbyBackAfterACrash(t *testing.T) {
+	t.Parallel()
+	ctx := within(t, 3*time.Minute, "the refusals")
+	source, spare := newSite(t), newSite(t)
+	source.do(ctx, t, "SET a 1")
+	archiver := source.archive(ctx, t)
+	f := spare.startFollower(ctx, t, source)
+	files := filepath.Join(source.dest, "changes-*", "*", "*.changes")
+	earlier, err := filepath.Glob(files)
+	must(t, err)
+	source.do(ctx, t, "SET a 2")
+	spare.wantAt(ctx, t, "a", "2")
+	f.kill()
+	archiver.kill()
+	all, err := filepath.Glob(files)
+	must(t, err)
+	for _, file := range all[len(earlier):] {
+		must(t, os.Remove(file))
+	}
+	expect(ctx, t, spare.Node, 1, "want a complete archive", "standby", "follow", source.dest)
+	expect(ctx, t, spare.Node, 1, "want a complete archive", "standby", "promote", source.dest)
+	spare.wantAt(ctx, t, "a", "2")
+}
+
+// A user without any command of Quord can follow into an ordinary cluster. After a promotion its commands change nothing: neither the one
+// that has stalled meanwhile, nor a new one, nor that of an earlier release.
+func TestAUserWithFewRightsCannotFollowAfterAPromotion(t *testing.T) {
+	t.Parallel()
+	ctx := within(t, 3*time.Minute, "the followers")
+	source, spare := newSite(t), newSite(t)
+	source.do(ctx, t, "SET a 1")
+	source.archive(ctx, t)
+	spare.do(ctx, t, "ACL SETUSER plain on >secret ~* +@all -quord.attempt -quord.ring -quord.status -quord.backup")
+	login := []string{"--user", "plain", "--password", "secret"}
+	stalled := spare.follow(ctx, t, source, login...)
+	source.do(ctx, t, "SET a 2")
+	spare.wantAt(ctx, t, "a", "2")
+	must(t, stalled.Process.Signal(syscall.SIGSTOP))
+
+	f := spare.startFollower(ctx, t, source, "--discard-writes")
+	expect(ctx, t, spare.Node, 0, "is promoted", "standby", "promote")
+	must(t, f.Wait())
+	spare.do(ctx, t, "SET a new")
+	source.do(ctx, t, "SET a 3")
+	must(t, stalled.Process.Signal(syscall.SIGCONT))
+	stalled.await(ctx, "no longer a standby", 1)
+	expect(ctx, t, spare.Node, 1, "no longer a standby", append([]string{"restore", source.dest, "--follow", "--replace"}, login...)...)
+	spare.wantAt(ctx, t, "a", "new")
+
+	earlier := redis.NewClient(&redis.Options{Addr: spare.Addr, Username: "plain", Password: "secret"})
+	defer earlier.Close()
+	awaitReply(ctx, t, earlier, "READONLY", "QUORD.ATTEMPT", "BEGIN", "import archive:0 into -1")
+	awaitReply(ctx, t, earlier, "NOPERM", "QUORD.ATTEMPT", "BEGIN", "restore")
 }

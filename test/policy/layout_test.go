@@ -48,7 +48,7 @@ var layout = map[string]struct {
 	"internal/base/ident":      {pure, ""},
 	"internal/base/slot":       {pure, "codec"},
 	"internal/base/prefetch":   {pure, ""},
-	"internal/base/admin":      {pure, ""},
+	"internal/base/admin":      {pure, "role"},
 	"internal/base/eventlog":   {pure, ""},
 	"internal/base/loop":       {shell, "slowmotion"},
 	"internal/base/slowmotion": {pure, ""},
@@ -115,7 +115,7 @@ var layout = map[string]struct {
 	"internal/redis/command/memview":  {pure, "collection command eval format record script slot"},
 	"internal/redis/command/manual":   {pure, "command eval"},
 	"internal/redis/command/gen":      {pure, "hyperloglog rdb resp"},
-	"internal/redis/hint":             {pure, "codec command eval ident record request resp slot"},
+	"internal/redis/hint":             {pure, "codec command eval ident record request resp role slot"},
 	"internal/redis/request":          {pure, "command eval"},
 
 	"internal/cluster/jointoken":  {pure, "ident"},
@@ -123,7 +123,7 @@ var layout = map[string]struct {
 	"internal/cluster/ring":       {pure, "codec ident"},
 	"internal/cluster/placement":  {pure, "ident ring slot"},
 	"internal/cluster/bootstrap":  {pure, "codec ident"},
-	"internal/cluster/registry":   {pure, "acl admin format ident jointoken kv placement policy ring slot"},
+	"internal/cluster/registry":   {pure, "acl admin format ident jointoken kv placement policy ring role slot"},
 	"internal/cluster/growth":     {pure, "slot"},
 	"internal/cluster/policy":     {pure, "eviction request slot"},
 	"internal/cluster/pubsub":     {pure, "codec ident links"},
@@ -156,7 +156,7 @@ var layout = map[string]struct {
 	"internal/serving/participant":  {pure, "format hint kv request serving statemachine tablet txn"},
 	"internal/serving/coordinator":  {pure, "acks backlog collection command eval format ident links notices participant record request resp script serving slot statemachine tablet txn watch"},
 	"internal/serving/witness":      {pure, "ident request resp serving wire"},
-	"internal/serving/hints":        {pure, "admin clocks codec eval eventlog format hint ident kv registry request resp serving slot statemachine tablet wire"},
+	"internal/serving/hints":        {pure, "clocks codec eval eventlog format hint ident kv registry request resp role serving slot statemachine tablet wire"},
 	"internal/serving/waits":        {pure, "command eval ident request resp router serving statemachine tablet"},
 	"internal/serving/acks":         {pure, "command eval request resp serving tablet"},
 	"internal/serving/cut":          {pure, "admin codec history ident kv parts request resp serving slot tablet wire"},
@@ -176,6 +176,7 @@ var layout = map[string]struct {
 	"internal/serving/blocking":     {pure, "command eval fanout pipeline request slot types/stream"},
 	"internal/serving/watching":     {pure, "command eval fanout format pipeline request slot"},
 	"internal/serving/definitions":  {pure, "allkeys command eval fanout pipeline record request resp script search/catalog search/schema slot"},
+	"internal/serving/fencing":      {pure, "command fanout request role"},
 	"internal/serving/allkeys":      {pure, "command eval fanout format record request resp search/catalog slot"},
 	"internal/serving/gather":       {pure, "eval fanout format pipeline request resp search/catalog search/exchange search/ft search/schema slot"},
 	"internal/serving/longread":     {pure, "collection eval ident kv longstring record request serving statemachine tablet"},
@@ -202,7 +203,7 @@ var layout = map[string]struct {
 	"internal/front/usage":     {shell, "admin command eval fanout record request resp slot"},
 	"internal/front/process":   {shell, ""},
 	"internal/front/topology":  {pure, "resp slot"},
-	"internal/front/server":    {shell, "acl admin allkeys audit auth blocking budget command cursors definitions eval eviction family fanout format gather hot indexing input ledger loop operator pipeline policy process pubsub record report request resp role script search/catalog search/ft search/schema secure slot slowmotion socket topology tuning usage users watching"},
+	"internal/front/server":    {shell, "acl admin allkeys audit auth blocking budget command cursors definitions eval eviction family fanout fencing format gather hot indexing input ledger loop operator pipeline policy process pubsub record report request resp role script search/catalog search/ft search/schema secure slot slowmotion socket topology tuning usage users watching"},
 	"internal/front/sentinel":  {shell, "command eval failover ident resp secure"},
 	"internal/front/httpd":     {shell, "secure"},
 	"internal/front/web":       {shell, "admin httpd jsontext rdb report resp server slot usage"},
@@ -213,7 +214,7 @@ var layout = map[string]struct {
 	"internal/node": {
 		shell,
 		`acl admin audit authority census config core driver eval failover family format hints hot httpd ident indexing jointoken kv layouts ledger links loop membership mover
-		notices operator peer pipeline policy pubsub recovery registry request resp ring search/ft secure sentinel server slot slowmotion statemachine store topology web
+		notices operator peer pipeline policy pubsub recovery registry request resp ring role search/ft secure sentinel server slot slowmotion statemachine store topology web
 		wire`,
 	},
 
@@ -232,7 +233,7 @@ var layout = map[string]struct {
 	"internal/cli/keycopy":    {pure, "bloom jsondump jsontext rdb search/catalog"},
 	"internal/cli/bench":      {shell, "resp"},
 	"internal/cli/bucket":     {shell, ""},
-	"internal/cli/backup":     {shell, "admin bucket client eval format keycopy ledger parts pattern record search/catalog slot tempdir"},
+	"internal/cli/backup":     {shell, "admin bucket client eval format keycopy ledger parts pattern record role search/catalog slot tempdir"},
 	"internal/cli/archive":    {shell, "admin backup bucket client codec command format history keycopy moment parts record scratch slot tempdir"},
 	"internal/cli/moment":     {shell, "duration"},
 	"internal/cli/pattern":    {shell, "eval"},

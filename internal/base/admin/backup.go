@@ -1,6 +1,11 @@
 package admin
 
-import "encoding/json"
+import (
+	"encoding/json"
+	"strconv"
+
+	"github.com/quorddb/quord/internal/base/role"
+)
 
 // Cut answers QUORD.BACKUP CUT: one moment of all tablets.
 type Cut struct {
@@ -40,8 +45,8 @@ type Backups struct {
 	// Promotion is set while `quord standby promote` waits for the follower. Promoting is the follower's answer.
 	Promotion *Promotion `json:"promotion,omitempty"`
 	Promoting *Promotion `json:"promoting,omitempty"`
-	// WasStandby is set for good when `quord standby follow` first records its work on this cluster.
-	WasStandby bool `json:"was_standby,omitempty"`
+	// Role is one that all tablets have reached. It is 0 unless the cluster is or was a standby of `quord standby follow`.
+	Role role.Role `json:"role,omitempty"`
 }
 
 // Archive describes the archive of `quord backup --follow`.
@@ -90,7 +95,7 @@ const (
 	StandbyParameter      = "backup-standby"
 	PromotionParameter    = "backup-promotion"
 	PromotingParameter    = "backup-promoting"
-	WasStandbyParameter   = "backup-was-standby"
+	RoleParameter         = "backup-role"
 )
 
 // BackupsOf returns the record in the parameters of the registry.
@@ -105,8 +110,18 @@ func BackupsOf(parameters map[string]string) Backups {
 		Promotion: recorded[Promotion](parameters[PromotionParameter]),
 		Promoting: recorded[Promotion](parameters[PromotingParameter]),
 
-		WasStandby: parameters[WasStandbyParameter] != "",
+		Role: RoleIn(parameters),
 	}
+}
+
+// RoleIn returns Backups.Role from the parameters of the registry.
+func RoleIn(parameters map[string]string) role.Role {
+	text := parameters[RoleParameter]
+	if text == "" {
+		return 0
+	}
+	n, _ := strconv.ParseInt(text, 10, 64) // only nodes set it
+	return role.Role(n)
 }
 
 func recorded[T any](text string) (v *T) {

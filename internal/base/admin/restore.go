@@ -31,6 +31,10 @@ type Standby struct {
 	// Users and NoIndexes are flags of the follower.
 	Users     bool `json:"users,omitempty"`
 	NoIndexes bool `json:"no_indexes,omitempty"`
+	// StartedMillis is the start of the follower, since 1970. A follower ends if it finds a later one here.
+	StartedMillis int64 `json:"started_ms,omitempty"`
+	// CopyingMillis, if not 0, is a later moment of which the cluster may have some changes. The follower records it before it copies them.
+	CopyingMillis int64 `json:"copying_ms,omitempty"`
 	// Paused tells that the follower has ended.
 	Paused bool `json:"paused,omitempty"`
 	// Attempt, if not 0, has left the cluster at exactly TimeMillis, with all keys. That holds until the attempt is superseded.
@@ -39,6 +43,9 @@ type Standby struct {
 
 // IsRole reports whether there is a standby, and whether it refuses the writes of clients.
 func (s *Standby) IsRole() bool { return s != nil && s.Period > 0 }
+
+// Latest returns the latest moment of which the cluster may have changes, in milliseconds since 1970.
+func (s *Standby) Latest() int64 { return max(s.TimeMillis, s.CopyingMillis) }
 
 // Promotion is a message of `quord standby promote` to the follower, or the follower's answer. Each side repeats its message with a higher
 // Beat for as long as it lives, so a message that a crash has left has no effect.

@@ -4,12 +4,16 @@
 // cannot bring an earlier one back. Each time that a cluster is made a standby, a new period begins.
 //
 // A standby takes only writes that belong to an attempt (QUORD.ATTEMPT), and lets only the jobs of its follower begin attempts. Each
-// change of the role supersedes all attempts. So no follower can write after the promotion, or in a later period.
+// change of the role supersedes all attempts. So no follower can write after the promotion, or in a later period. The writes of a
+// `quord restore --follow` that may begin no attempt carry Following instead.
+//
+// The registry has a copy of the role, which follows when all tablets have it. A hint carries the role that its node knew from there.
 //
 // The package is pure.
 package role
 
 import (
+	"math"
 	"strconv"
 	"strings"
 )
@@ -42,14 +46,24 @@ func (r Role) Job(work string) string {
 // IsOfFollower reports whether a job is one of Job. Such a job must not write without an attempt.
 func IsOfFollower(job string) bool { return strings.HasPrefix(job, followerJobs) }
 
+// IsOfRestore reports whether a job is one of `quord restore --follow`.
+func IsOfRestore(job string) bool {
+	return strings.HasPrefix(job, "import archive:") || strings.HasPrefix(job, "standby of ")
+}
+
+// Following is the attempt of a connection with QUORD.FOLLOW. No job begins it. It holds in each tablet that was never a standby.
+const Following uint32 = math.MaxUint32
+
+// RefusalOfRestore returns the error reply for `quord restore --follow`, or "".
+func (r Role) RefusalOfRestore() string { return r.Refusal("standby of ") }
+
 // Refusal returns the error reply if a job may not begin an attempt, or "".
 func (r Role) Refusal(job string) string {
-	ofRestore := strings.HasPrefix(job, "import archive:") || strings.HasPrefix(job, "standby of ") // the jobs of `quord restore --follow`
 	switch {
 	case r == 0 && !IsOfFollower(job):
 	case r.IsStandby() && !strings.HasPrefix(job, r.Job("")):
 		return "READONLY this cluster is a standby, and only its present `quord standby follow` writes to it"
-	case !r.IsStandby() && (ofRestore || IsOfFollower(job)):
+	case !r.IsStandby() && (IsOfRestore(job) || IsOfFollower(job)):
 		return "READONLY this cluster is no longer a standby, and takes no follower: see `quord standby follow --discard-writes`"
 	}
 	return ""

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/role"
 	"github.com/quorddb/quord/internal/cli/client"
 )
 
@@ -74,7 +75,7 @@ func (c *cluster) dial(ctx context.Context) (ring admin.Ring, err error) {
 
 // begin makes the following commands part of a job.
 func (c *cluster) begin(job string) {
-	c.job = job
+	c.job, c.login.Follows = job, role.IsOfRestore(job)
 	c.close()
 }
 

@@ -26,6 +26,8 @@ type Login struct {
 
 	// Attempt is the one that the writes belong to, or 0. See Client.BeginAttempt.
 	Attempt uint32
+	// Follows marks the connections of `quord restore --follow`. A cluster that is or was a standby refuses their writes, also without an attempt.
+	Follows bool
 
 	// Master is the name of a master, and SentinelPassword the server's own password, if the server is a Sentinel.
 	Master, SentinelPassword string
@@ -125,6 +127,10 @@ func (c *Connection) logIn(l *Login) error {
 	if l.Database != 0 {
 		commands = append(commands, []any{"SELECT", l.Database})
 	}
+	mayFail := -1
+	if l.Follows {
+		mayFail, commands = len(commands), append(commands, []any{"QUORD.FOLLOW"})
+	}
 	if l.Attempt != 0 {
 		commands = append(commands, []any{"QUORD.ATTEMPT", "JOIN", l.Attempt})
 	}
@@ -133,8 +139,12 @@ func (c *Connection) logIn(l *Login) error {
 		within = ReplyTimeout // Redis lets a script run for 5 s before it answers BUSY
 	}
 	replies, err := c.Exchange(commands, within)
-	for _, reply := range replies {
-		if refusal, ok := reply.(ReplyError); ok && err == nil {
+	for i, reply := range replies {
+		refusal, refused := reply.(ReplyError)
+		if i == mayFail && Code(refusal) != ReadOnly { // a Redis does not know the command, nor does a node of an earlier release
+			continue
+		}
+		if refused && err == nil {
 			err = withoutArguments(refusal)
 		}
 	}

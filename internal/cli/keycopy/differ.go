@@ -23,6 +23,8 @@ type Differ struct {
 	Copied *Copied
 	// Same is called for each key that was equal already.
 	Same func()
+	// Replaced is called for each key that To has with another value or expiry. It may be nil.
+	Replaced func(name string)
 	// Written is called with the expiry of each small key that differed. It may be nil.
 	Written func(expiresAt int64)
 	// Unsure is called for each key that may come to differ without a notification of From: a stream, because consumers change it
@@ -199,6 +201,9 @@ func (d *Differ) compare(ctx context.Context) error {
 		default:
 			if d.Written != nil {
 				d.Written(k.ExpiresAt)
+			}
+			if _, found := equal[k.Name]; found && d.Replaced != nil {
+				d.Replaced(k.Name)
 			}
 			err = d.Writer.Write(ctx, k)
 		}

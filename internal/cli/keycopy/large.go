@@ -16,6 +16,7 @@ type large struct {
 	// there is true while To has the key, and everything before this part is equal there or has been written.
 	there   bool
 	found   bool // To had the key at first
+	existed bool // the same, perhaps with another type
 	changed bool
 	next    int          // the index of the next element of a list
 	last    rdb.StreamID // of the latest entry of a stream that To has
@@ -73,6 +74,7 @@ func (d *Differ) begin(ctx context.Context, k *Key) error {
 		return fmt.Errorf("key %q: answer to TYPE and PEXPIRETIME: %w", k.Name, err)
 	}
 	expiry, ok := replies[1].(int64)
+	d.large.existed = ok && replies[0] != "none"
 	d.large.found = ok && replies[0] == string(k.Type)
 	if d.large.there = d.large.found; !d.large.there || d.sameExpiry(max(expiry, 0), k.ExpiresAt) {
 		return nil
@@ -105,6 +107,8 @@ func (d *Differ) finish(ctx context.Context) error {
 	}
 	if !l.changed {
 		d.Same()
+	} else if l.existed && d.Replaced != nil {
+		d.Replaced(l.key.Name)
 	}
 	if !l.found {
 		return nil // the Writer has told Copied

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/deployment"
@@ -24,6 +25,8 @@ type Mirror struct {
 	NoFunctions, NoIndexes bool
 	// Replace allows a target with keys. DeleteSurplus deletes the chosen keys, libraries and indexes that only the target has.
 	Replace, DeleteSurplus bool
+	// NamesReplaced makes a comparison name the keys that have other values at the target.
+	NamesReplaced bool
 
 	m       *Migration // without a source
 	name    string
@@ -183,8 +186,15 @@ func (r *Mirror) removeGone(ctx context.Context, from keycopy.Private) error {
 }
 
 func (r *Mirror) compareKeys(ctx context.Context, from keycopy.Private) error {
+	header := sync.OnceFunc(func() { r.logf("the target has other values of these, and would lose them:") })
 	for _, database := range r.Databases {
 		d := r.m.differFrom(from.In(database), database)
+		if r.NamesReplaced {
+			d.Replaced = func(name string) {
+				header()
+				fmt.Fprintf(r.m.p.log, "  %s\n", describeKey(changedKey{database, name}))
+			}
+		}
 		if err := r.compare(ctx, d, func(ctx context.Context, yield func([]string) error) error {
 			return keycopy.Scan(ctx, d.From.Ask, "", func(names []string) error {
 				names = slices.DeleteFunc(names, func(name string) bool { return !r.Match.Choose([]byte(name)) })

@@ -12,6 +12,7 @@
 //   - Whatever the server refuses is logged at once, tried again, and returned by Finish if it is still missing then.
 //   - Only keys, libraries, indexes, keyspaces and users that were copied from this source are deleted, unless Options.DeleteSurplus is set.
 //   - A server that programs may have used is never written without Options.Replace.
+//   - A follower records each moment before it copies its changes. It copies no earlier one at its start, unless the user forces that.
 //   - The first tablet becomes writable only by a command of the latest attempt, after its last write. A new attempt needs all tablets. So
 //     once a tablet is promoted, the keys are final, and anybody may promote the other tablets.
 //

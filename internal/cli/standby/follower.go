@@ -43,10 +43,11 @@ func Follow(ctx context.Context, login client.Login, p *archive.Plan, o Options,
 // follower is the archive.Mirror of a cluster that has the role of a standby.
 type follower struct {
 	*Target
-	plain    *backup.Cluster // has no job, so it outlasts the role
-	listener *listener
-	begun    bool     // it has an attempt for the keys
-	warnings []string // see admin.Promotion.Warning
+	plain     *backup.Cluster // has no job, so it outlasts the role
+	listener  *listener
+	begun     bool     // it has an attempt for the keys
+	overtaken bool     // the record is that of another follower
+	warnings  []string // see admin.Promotion.Warning
 	Result
 }
 
@@ -68,6 +69,9 @@ func follow(ctx context.Context, c *backup.Cluster, login client.Login, p *archi
 	}
 	at, err := p.Standby(following, f, o.DryRun, o.Progress)
 	f.At, f.Result.Counts = at, t.Counts
+	if f.overtaken { // without the advice to repeat the command
+		err = errOvertaken
+	}
 	if f.Promoted && err != nil {
 		fmt.Fprintf(o.Log, "quord: warning: %v\n", err)
 		err = nil
@@ -77,10 +81,10 @@ func follow(ctx context.Context, c *backup.Cluster, login client.Login, p *archi
 
 // checkMoment returns an error if the end of the archive would set the standby back. A forced promotion only gets a warning.
 func (o *Options) checkMoment(end time.Time, request *admin.Promotion) error {
-	if o.earlier == nil || end.UnixMilli() >= o.earlier.TimeMillis {
+	if o.earlier == nil || end.UnixMilli() >= o.earlier.Latest() {
 		return nil
 	}
-	behind := fmt.Sprintf("the archive ends at %s, and the standby has the later moment %s", moment.Format(end), moment.Format(timeOf(o.earlier.TimeMillis)))
+	behind := fmt.Sprintf("the archive ends at %s, and the standby has changes until %s", moment.Format(end), moment.Format(timeOf(o.earlier.Latest())))
 	switch {
 	case request == nil:
 		return fmt.Errorf("%s: want a complete archive, or %s to lose the later changes", behind, discardFlag(o.role))
@@ -93,7 +97,35 @@ func (o *Options) checkMoment(end time.Time, request *admin.Promotion) error {
 
 // Copy implements archive.Mirror.
 func (f *follower) Copy(ctx context.Context, s *archive.State) error {
-	if !f.begun && !f.o.DryRun { // only now, because that ends the wholeness which an earlier follower has recorded
+	if err := f.prepare(ctx, s.Time); err != nil {
+		return err
+	}
+	if err := f.Target.Copy(ctx, s); err != nil {
+		return err
+	}
+	f.listener.noteReady()
+	return nil
+}
+
+// errOvertaken ends one of two followers. Otherwise each would supersede the other's attempt, and compare all keys, again and again.
+var errOvertaken = errors.New("another `quord standby` has taken over this cluster: only one follower may run")
+
+// prepare precedes the writes of a moment.
+func (f *follower) prepare(ctx context.Context, at time.Time) error {
+	if f.o.DryRun {
+		return nil
+	}
+	records, err := askRecords(ctx, f.plain)
+	if err != nil {
+		return err
+	}
+	if r, own := records.Standby, &f.status.stored; r.IsRole() {
+		setsBack := !f.begun && r.Latest() > max(at.UnixMilli(), own.Latest()) // an earlier follower has gone on while this one was loading
+		if f.overtaken = setsBack || r.StartedMillis > own.StartedMillis; f.overtaken {
+			return errOvertaken
+		}
+	}
+	if !f.begun { // only now, because that ends the wholeness which an earlier follower has recorded
 		if err := f.server.BeginAttempt(ctx, f.server.Job); err != nil {
 			return err
 		}
@@ -101,11 +133,7 @@ func (f *follower) Copy(ctx context.Context, s *archive.State) error {
 			return client.ErrNoAttempt
 		}
 	}
-	if err := f.Target.Copy(ctx, s); err != nil {
-		return err
-	}
-	f.listener.noteReady()
-	return nil
+	return f.status.announce(ctx, at)
 }
 
 // Finish implements archive.Mirror. It promotes the cluster if that was asked for.
@@ -138,6 +166,8 @@ func (f *follower) close(ctx context.Context) (err error) {
 	replaced := f.listener.stop()
 	switch {
 	case f.o.DryRun:
+	case f.overtaken:
+		f.listener.answered.Request = 0 // the other follower answers
 	case f.Promoted:
 		f.cluster.Begin("")
 		if err = f.policies.storeOwnUser(ctx); err == nil { // until then the record tells Promote that this is missing

@@ -110,7 +110,7 @@ func wantError(t *testing.T, err error, text string) {
 // A mirror of the archive may lag, or the archive may have lost its last files. The standby then has the only copy of the later writes.
 func TestAnEarlierArchiveDoesNotSetAStandbyBack(t *testing.T) {
 	n, early := answers(nil), &archive.Plan{Time: time.UnixMilli(999)}
-	o := Options{Progress: n.progress(), role: role.Standby(2), earlier: &admin.Standby{TimeMillis: 1000}}
+	o := Options{Progress: n.progress(), role: role.Standby(2), earlier: &admin.Standby{TimeMillis: 900, CopyingMillis: 1000}}
 	_, err := follow(t.Context(), nil, n.login(), early, o, nil)
 	wantError(t, err, "--discard-writes=2 to lose")
 	_, err = follow(t.Context(), nil, n.login(), early, o, &admin.Promotion{})
@@ -137,11 +137,44 @@ func TestAFollowerDoesNothingWithoutAnAttempt(t *testing.T) {
 	}
 }
 
-// The tablets cannot refuse a user who begins no attempt.
-func TestNoRestoreFollowsIntoAPromotedCluster(t *testing.T) {
-	n := answers(map[string]string{"QUORD.ATTEMPT": "-NOPERM no", "QUORD.STATUS": "%1 +backups %1 +was_standby #t"})
+// Without QUORD.FOLLOW, the tablets cannot refuse a user who begins no attempt. Other servers do not know that command.
+func TestEachConnectionOfARestoreSaysThatItFollows(t *testing.T) {
+	n := answers(map[string]string{"QUORD.RING": "-NOPERM no", "QUORD.FOLLOW": "-" + role.Role(2).RefusalOfRestore()})
 	_, err := Open(t.Context(), n.login(), Options{Source: "0123456789", Replace: true, Progress: n.progress()})
 	wantError(t, err, "no longer a standby")
+
+	n = answers(map[string]string{"QUORD.ATTEMPT": "-NOPERM no", "QUORD.FOLLOW": "-ERR unknown command"})
+	c := n.connect(t)
+	c.Begin("standby of 1")
+	if _, err := c.Do(t.Context(), "QUORD.USERS", "LOAD", ""); err != nil || !n.got("QUORD.FOLLOW") {
+		t.Errorf("the connection for users and keyspaces gets %v after:\n%s", err, n.commands)
+	}
+}
+
+// If the follower wrote keys before their moment is recorded, the next one would not notice an archive that lacks them.
+func TestAFollowerWritesNoMomentThatIsNotRecorded(t *testing.T) {
+	for refusal, temporary := range map[string]bool{"-CLUSTERDOWN no": true, "-READONLY no": false} {
+		n := answers(map[string]string{"QUORD.BACKUP": refusal, "QUORD.STATUS": "%0"})
+		f := &follower{Target: &Target{status: &status{cluster: n.connect(t)}}, plain: n.connect(t), begun: true}
+		err := f.Copy(t.Context(), &archive.State{Time: time.UnixMilli(7)})
+		if err == nil || f.IsTemporary(err) != temporary || !n.got(`"copying_ms":7`) {
+			t.Errorf("after %s, the copy returns %v, and has sent:\n%s", refusal, err, n.commands)
+		}
+	}
+}
+
+// Another follower may start later, or may copy later changes while this one loads the archive.
+func TestAFollowerThatWasOvertakenChangesNothing(t *testing.T) {
+	for _, field := range []string{"copying_ms", "started_ms"} {
+		n := answers(map[string]string{"QUORD.STATUS": "%1 +backups %1 +standby %2 +period :1 +" + field + " :8"})
+		c := n.connect(t)
+		target := &Target{status: &status{cluster: c}, keys: new(migrate.Mirror), server: &migrate.Target{Deployment: deployment.New(n.login())}}
+		f := &follower{Target: target, plain: c, listener: &listener{cluster: c.Another()}}
+		err := errors.Join(f.Copy(t.Context(), &archive.State{Time: time.UnixMilli(7)}), f.close(t.Context()))
+		if !errors.Is(err, errOvertaken) || n.got("QUORD.ATTEMPT") || n.got("QUORD.BACKUP") {
+			t.Errorf("with a later %s, the follower ends with %v after:\n%s", field, err, n.commands)
+		}
+	}
 }
 
 // If one tablet has lost the attempt in a recovery, the cluster is not one moment, so the others must stay a standby too.

@@ -3,12 +3,14 @@ package standby
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/cli/backup"
+	"github.com/quorddb/quord/internal/cli/client"
 )
 
 // recordTimeout bounds the wait for the cluster, during which no keys are copied.
@@ -32,12 +34,31 @@ func newStatus(ctx context.Context, c *backup.Cluster, first admin.Standby, log 
 	return s, nil
 }
 
+// announce records a moment before its changes are copied. So whenever the follower dies, the next one can tell whether its archive lacks
+// changes that the cluster has. Other errors than those of the cluster's role are temporary.
+func (s *status) announce(ctx context.Context, at time.Time) error {
+	if at.UnixMilli() == s.stored.Latest() && s.failed.IsZero() {
+		return nil
+	}
+	s.present.CopyingMillis, s.present.Attempt = at.UnixMilli(), 0
+	err := s.store(ctx, &s.present)
+	switch {
+	case err == nil:
+		s.stored, s.failed = s.present, time.Time{}
+		return nil
+	case client.Code(err) == client.ReadOnly || errors.Is(err, client.ErrNoAttempt):
+		return err
+	}
+	s.failed = time.Now()
+	return fmt.Errorf("%w (%w)", err, client.ErrUnreachable)
+}
+
 // update stores another problem at once, and another moment if that is due.
 func (s *status) update(ctx context.Context, at time.Time, problem string, due bool) {
 	if s == nil {
 		return
 	}
-	s.present.TimeMillis, s.present.Problem, s.present.Attempt = at.UnixMilli(), problem, 0
+	s.present.TimeMillis, s.present.CopyingMillis, s.present.Problem, s.present.Attempt = at.UnixMilli(), 0, problem, 0
 	if s.present == s.stored || !due && problem == s.stored.Problem || time.Since(s.failed) < recordTimeout {
 		return
 	}

@@ -72,9 +72,12 @@ type Target struct {
 // Open checks that the server of a login can be the standby, and prepares it. The caller calls Close unless there is an error.
 func Open(ctx context.Context, login client.Login, o Options) (*Target, error) {
 	t := &Target{o: o, Counts: migrate.NewProgress(o.Log, o.Show), retried: time.Now()}
-	t.server = &migrate.Target{Deployment: deployment.New(login), Database: migrate.AllDatabases, DryRun: o.DryRun}
+	writer := login
+	writer.Follows = o.role == 0 && !o.DryRun
+	t.server = &migrate.Target{Deployment: deployment.New(writer), Database: migrate.AllDatabases, DryRun: o.DryRun}
 	t.keys = &migrate.Mirror{
 		Match: o.Only.Match, NoFunctions: !o.Only.All(), NoIndexes: !o.Only.HasIndexes(), Replace: o.Replace, DeleteSurplus: o.DeleteSurplus,
+		NamesReplaced: o.DryRun && o.role != 0,
 	}
 	for database := range uint8(record.Databases) {
 		if o.Only.HasDatabase(database) {
@@ -101,9 +104,6 @@ func (t *Target) open(ctx context.Context, login client.Login) error {
 	case t.Cluster() == t.o.Source:
 		return fmt.Errorf("%s belongs to the cluster that the archive comes from: want --addr of the standby", login.Addr)
 	}
-	if err := t.refusePromoted(ctx); err != nil {
-		return err
-	}
 	if err := t.keys.Open(ctx, source, t.server, t.Counts); err != nil || t.o.DryRun {
 		return err
 	}
@@ -113,10 +113,12 @@ func (t *Target) open(ctx context.Context, login client.Login) error {
 	first, job := admin.Standby{Source: source, Keyspaces: t.o.Keyspaces}, "standby of "+source
 	if r := t.o.role; r != 0 {
 		first.Period, first.Users, first.NoIndexes = r.Period(), t.o.Users, t.o.Only.NoIndexes
+		first.StartedMillis = time.Now().UnixMilli()
 		job, t.server.Job = r.Job("policies"), r.Job(keysWork)
 	}
 	if e := t.o.earlier; e != nil {
-		first.TimeMillis, first.Problem, first.Attempt = e.TimeMillis, e.Problem, e.Attempt
+		first.TimeMillis, first.CopyingMillis, first.Problem, first.Attempt = e.TimeMillis, e.CopyingMillis, e.Problem, e.Attempt
+		first.StartedMillis = max(first.StartedMillis, e.StartedMillis+1) // the earlier one may have had another clock
 	}
 	t.cluster.Begin(job)
 	t.status, unrecorded = newStatus(ctx, t.cluster, first, t.o.Log)
@@ -130,21 +132,6 @@ func (t *Target) open(ctx context.Context, login client.Login) error {
 	}
 	if withPolicies {
 		t.policies = &policies{Options: t.o, cluster: t.cluster, copied: t.keys.Copied(), said: map[string]bool{}}
-	}
-	return nil
-}
-
-// refusePromoted keeps `quord restore --follow` from a cluster that was promoted. The tablets refuse only a user who may begin an attempt.
-func (t *Target) refusePromoted(ctx context.Context) error {
-	if t.cluster == nil || t.o.role != 0 || t.o.DryRun {
-		return nil
-	}
-	switch records, err := askRecords(ctx, t.cluster); {
-	case client.Code(err) == "NOPERM" || client.Code(err) == "ERR": // the user cannot find out
-	case err != nil:
-		return err
-	case records.WasStandby && !records.Standby.IsRole():
-		return errors.New("this cluster is no longer a standby, and takes no follower: see `quord standby follow --discard-writes`")
 	}
 	return nil
 }

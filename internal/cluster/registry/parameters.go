@@ -1,6 +1,12 @@
 package registry
 
-import "maps"
+import (
+	"maps"
+	"strconv"
+
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/role"
+)
 
 // Bounds of the parameters.
 const (
@@ -21,12 +27,27 @@ type SetParameters struct {
 // Parameters returns the parameters that CONFIG SET has changed. The map must not be modified.
 func (r *Registry) Parameters() map[string]string { return r.parameters }
 
+// Role returns a role that all tablets have reached. It only rises, so a stalled node cannot bring an earlier one back.
+func (r *Registry) Role() role.Role { return admin.RoleIn(r.parameters) }
+
+// RecordAttempt returns the command that follows the beginning of an attempt in all tablets, or a change of their role. r is 0 for an attempt.
+func RecordAttempt(attempt uint32, r role.Role) Command {
+	values := map[string]string{LatestAttempt: strconv.FormatUint(uint64(attempt), 10)}
+	if r != 0 {
+		values[admin.RoleParameter] = strconv.FormatInt(int64(r), 10)
+	}
+	return Command{SetParameters: &SetParameters{Values: values}}
+}
+
 func (r *Registry) setParameters(c *SetParameters) *Error {
 	next := maps.Clone(r.parameters)
 	if next == nil {
 		next = map[string]string{}
 	}
 	maps.Copy(next, c.Values)
+	if admin.RoleIn(next) < r.Role() {
+		next[admin.RoleParameter] = r.parameters[admin.RoleParameter]
+	}
 	if r.parameters[HistoryParameter] == "" {
 		next = r.withNewHistory(next, r.revision+1)
 	}

@@ -149,9 +149,6 @@ func (c call) record(field string, value []byte) (err error) {
 		values[admin.ArchiveParameter], err = normalized[admin.Archive](value)
 	case "standby":
 		values[admin.StandbyParameter], err = normalized[admin.Standby](value)
-		if admin.BackupsOf(values).Standby.IsRole() {
-			values[admin.WasStandbyParameter] = "true"
-		}
 	default:
 		err = errors.New("want LATEST, FAILED or RESTORE")
 	}

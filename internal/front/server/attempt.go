@@ -3,16 +3,16 @@ package server
 import (
 	"bytes"
 	"context"
-	"math"
-	"math/rand/v2"
 	"strings"
 
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/base/role"
 	"github.com/quorddb/quord/internal/front/operator"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/serving/fanout"
+	"github.com/quorddb/quord/internal/serving/fencing"
 )
 
 // quordAttempt implements QUORD.ATTEMPT BEGIN job | JOIN attempt. BEGIN answers with a new attempt, when no tablet takes the writes of
@@ -24,8 +24,10 @@ func (c *session) quordAttempt(args [][]byte, out []byte) []byte {
 	attempt, ok := command.ParseAttempt(args[2])
 	switch {
 	case bytes.EqualFold(args[1], []byte("begin")):
-		attempt = 1 + rand.Uint32N(math.MaxUint32)
-		err := c.beginAttempt(args[2], attempt)
+		var err error
+		if attempt, err = fencing.BeginAttempt(c.besideLoop(), bytes.Clone(args[2])); err == nil {
+			err = c.recordAttempt(attempt, 0)
+		}
 		if err != nil && strings.HasPrefix(err.Error(), "READONLY") { // the role of the cluster forbids the job
 			return resp.AppendError(out, err.Error())
 		}
@@ -35,33 +37,20 @@ func (c *session) quordAttempt(args [][]byte, out []byte) []byte {
 	case !ok || !bytes.EqualFold(args[1], []byte("join")):
 		return resp.AppendError(out, errSyntax+": QUORD.ATTEMPT BEGIN job | JOIN attempt")
 	}
-	c.pipeline.Attempt = attempt
-	c.level.CompareAndSwap(nil, new(request.Level)) // a copy compares before it writes, so no keyspace may give it stale reads
+	c.joinAttempt(attempt)
 	return resp.AppendInt(out, int64(attempt))
 }
 
-// beginAttempt supersedes the earlier attempts of a job wherever writes are decided.
-func (c *session) beginAttempt(job []byte, attempt uint32) error {
-	client, begin := c.besideLoop(), request.NewCommand(command.BeginAttempt(bytes.Clone(job), attempt)...)
-	err := fanout.ChangeEach(client, fanout.Tablets(client.Slots()), begin, "told") // an error also of a tablet that has the old format
-	if err != nil {
-		return err
-	}
-	return c.endSuperseded(client, attempt)
+func (c *session) joinAttempt(attempt uint32) {
+	c.pipeline.Attempt = attempt
+	c.level.CompareAndSwap(nil, new(request.Level)) // a copy compares before it writes, so no keyspace may give it stale reads
 }
 
-// endSuperseded follows a change in all tablets that refuses some writes. It ends those which the coordinator or the registry have let pass.
-// attempt is a new random number.
-func (c *session) endSuperseded(client *fanout.Client, attempt uint32) error {
-	if client.Rules().Coordinator {
-		// The coordinator may have evaluated such a write. It ends that batch before it answers.
-		if _, err := fanout.ChangeTogether(client, request.NewCommand(command.CheckAttempt()...)); err != nil {
-			return err
-		}
-	}
+// recordAttempt follows a change in all tablets that refuses some writes. It ends the changes of the registry that they have let pass.
+func (c *session) recordAttempt(attempt uint32, reached role.Role) error {
 	ctx, cancel := context.WithTimeout(c.srv.ctx, c.srv.cfg.AdminTimeout)
 	defer cancel()
-	return c.srv.backend.RecordAttempt(ctx, attempt)
+	return c.srv.backend.RecordAttempt(ctx, attempt, reached)
 }
 
 // fence asks a tablet, and returns an error unless the attempt of the connection is the latest one of its job.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/base/role"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/front/operator"
@@ -79,8 +80,9 @@ type Backend interface {
 	// SetParameters changes parameters in the registry. When it returns, Server.Configure has adopted them on this node,
 	// and on the connected nodes that answer in time.
 	SetParameters(ctx context.Context, values map[string]string) error
-	// RecordAttempt makes the registry refuse the changes that were checked before an attempt began.
-	RecordAttempt(ctx context.Context, attempt uint32) error
+	// RecordAttempt makes the registry refuse the changes that were checked before an attempt began, or before all tablets reached
+	// a role. That is 0 for an attempt.
+	RecordAttempt(ctx context.Context, attempt uint32, reached role.Role) error
 
 	// Identity describes this node, for INFO and HELLO.
 	Identity() Identity

@@ -18,6 +18,7 @@ import (
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/role"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/jointoken"
 	"github.com/quorddb/quord/internal/cluster/policy"
@@ -564,7 +565,7 @@ func (n *fakeNode) ChangeSettings(_ context.Context, s operator.Settings) error 
 	return nil
 }
 
-func (n *fakeNode) RecordAttempt(context.Context, uint32) error { return nil }
+func (n *fakeNode) RecordAttempt(context.Context, uint32, role.Role) error { return nil }
 
 func (n *fakeNode) SetParameters(_ context.Context, values map[string]string) error {
 	n.mu.Lock()

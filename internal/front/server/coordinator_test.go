@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/base/role"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/request"
 )
@@ -166,6 +168,22 @@ func TestTheCoordinatorGetsTheAttempt(t *testing.T) {
 	c.want(`"leader"`, "QUORD.LEVEL") // whatever level a keyspace has
 	c.pipeline("QUORD.ATTEMPT BEGIN job")
 	s.wantCoordinated("_attempt 0")
+}
+
+// A connection of `quord restore --follow` may be older than the format in which the tablets can refuse it.
+func TestAFollowerIsFencedFromTheRaiseOfTheFormatOn(t *testing.T) {
+	s, n := &coordinatedServer{}, newFakeNode(t, 1)
+	n.format, n.fail = format.StandbyRole.Since-1, func(r *request.Request) *request.Failure {
+		s.requests = append(s.requests, fmt.Sprint(r.Commands[0].Attempt))
+		return nil
+	}
+	s.testServer = newTestServer(t, Config{}, n)
+	c := s.dial()
+	c.raw("QUORD.FOLLOW\r\nSET k 1\r\n", "+OK\r\n+OK\r\n")
+	n.raised.Store(true)
+	c.raw("SET k 2\r\n", "+OK\r\n")
+	c.raw("RESET\r\nSET k 3\r\n", "+RESET\r\n+OK\r\n")
+	s.wantCoordinated("0", fmt.Sprint(role.Following), "0")
 }
 
 // A transaction that only reads needs no coordinator, also with commands of the session in it. Its reply has the bound of MGET.

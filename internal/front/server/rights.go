@@ -112,9 +112,12 @@ func (r *rights) rejects(b *batch, k *call, args [][]byte) bool {
 	if problem == "" {
 		return false
 	}
-	if k.entry.name == "exec" {
+	switch k.entry.name {
+	case "exec":
 		r.c.endTransaction()
 		problem = "EXECABORT Transaction discarded because of: " + problem
+	case "quord.attempt":
+		problem = r.c.refuseFollower(args, problem)
 	}
 	k.rejected = true
 	b.inline = resp.AppendError(b.inline, problem)

@@ -4,15 +4,13 @@ import (
 	"cmp"
 	"encoding/json"
 	"math/rand/v2"
-	"strconv"
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/role"
 	"github.com/quorddb/quord/internal/redis/command"
-	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
-	"github.com/quorddb/quord/internal/serving/fanout"
+	"github.com/quorddb/quord/internal/serving/fencing"
 )
 
 // quordStandby implements QUORD.STANDBY [role | ASK json | ANSWER json]. Package standby uses it.
@@ -35,33 +33,18 @@ func quordStandby(c *session, args [][]byte, out []byte) []byte {
 	return resp.AppendError(out, errSyntax+": QUORD.STANDBY [role | ASK json | ANSWER json]")
 }
 
-// raiseRoles raises the role of each tablet that has a lower one, within the attempt of the connection. It appends the lowest and the
-// highest role that the tablets have then. After an error, any of them may be raised.
+// raiseRoles appends the result of fencing.RaiseRoles.
 func (c *session) raiseRoles(to role.Role, out []byte) []byte {
-	client, raise := c.besideLoop(), request.NewCommand([]byte("_role"), strconv.AppendInt(nil, int64(to), 10))
-	raise.Attempt = c.pipeline.Attempt
-	lowest, highest := int64(role.Max), int64(0)
-	var failure error
-	fanout.Each(client, fanout.Tablets(client.Slots()), raise, func(ended []*request.Request) bool {
-		for _, r := range ended {
-			reply, err := fanout.Reply(r)
-			var present int64
-			if err == nil {
-				present, _, err = resp.IntAt(reply)
-			}
-			lowest, highest, failure = min(lowest, present), max(highest, present), cmp.Or(failure, err)
-		}
-		return failure == nil
-	})
-	if failure != nil {
-		return resp.AppendError(out, failure.Error())
+	lowest, highest, err := fencing.RaiseRoles(c.besideLoop(), to)
+	if err != nil {
+		return resp.AppendError(out, err.Error())
 	}
 	if to > 0 {
-		if err := c.endSuperseded(client, rand.Uint32()); err != nil {
-			return resp.AppendError(out, request.Unknown.Word()+" the tablets have the role, but earlier writes may be under way: "+err.Error())
+		if err := c.recordAttempt(rand.Uint32(), lowest); err != nil {
+			return resp.AppendError(out, fencing.Unfinished(err).Error())
 		}
 	}
-	return resp.AppendInt(resp.AppendInt(resp.AppendArray(out, 2), lowest), highest)
+	return resp.AppendInt(resp.AppendInt(resp.AppendArray(out, 2), int64(lowest)), int64(highest))
 }
 
 // storePromotion stores an admin.Promotion in a parameter. null clears it.
@@ -75,4 +58,34 @@ func (c *session) storePromotion(parameter string, text, out []byte) []byte {
 		value, _ = json.Marshal(message) // never fails for this type
 	}
 	return c.setParameters(map[string]string{parameter: string(value)}, out)
+}
+
+// quordFollow implements QUORD.FOLLOW. Every user may send it, because it only takes rights from the connection.
+func quordFollow(c *session, _ [][]byte, out []byte) []byte {
+	if !c.authenticated {
+		return resp.AppendError(out, "NOAUTH Authentication required.")
+	}
+	c.follows = true
+	c.fenceFollower()
+	if refusal := c.srv.params.Load().backups.Role.RefusalOfRestore(); refusal != "" {
+		return resp.AppendError(out, refusal)
+	}
+	return resp.AppendOK(out)
+}
+
+// fenceFollower lets the tablets refuse the writes of a connection with QUORD.FOLLOW. It runs before each batch, because the connection
+// may be older than the format.
+func (c *session) fenceFollower() {
+	if c.follows && c.pipeline.Attempt == 0 && c.srv.backend.Format().Has(format.StandbyRole) {
+		c.joinAttempt(role.Following)
+	}
+}
+
+// refuseFollower returns the error for a denied QUORD.ATTEMPT. The `quord restore --follow` of earlier releases goes on after NOPERM, and
+// sends no QUORD.FOLLOW.
+func (c *session) refuseFollower(args [][]byte, denial string) string {
+	if len(args) != 3 || !role.IsOfRestore(string(args[2])) {
+		return denial
+	}
+	return cmp.Or(c.srv.params.Load().backups.Role.RefusalOfRestore(), denial)
 }

@@ -79,7 +79,7 @@ var handlers = map[string]handler{
 	"cluster|replicas":  (*session).clusterReplicas, "cluster|slaves": (*session).clusterReplicas,
 	"readonly": (*session).readOnly, "readwrite": (*session).readWrite, "quord.level": (*session).quordLevel,
 	"quord.session": (*session).quordSession, "quord.attempt": (*session).quordAttempt, "quord.status": quordStatus,
-	"quord.standby": quordStandby, "quord.slowlog": quordReport, "quord.clients": quordReport, "quord.usage": quordUsage,
+	"quord.standby": quordStandby, "quord.follow": quordFollow, "quord.slowlog": quordReport, "quord.clients": quordReport, "quord.usage": quordUsage,
 	"asking": clusterOnly(acceptMode),
 
 	"role": replicationRole, "lastsave": (*session).lastSave, "save": save,
@@ -105,7 +105,7 @@ var handlers = map[string]handler{
 
 // barriers are the commands of the Session that depend on earlier commands of the pipeline, or whose reply separates
 // messages to the client (see outbox).
-var barriers = map[string]bool{"info": true, "hello": true, "reset": true, "monitor": true, "quord.session": true, "client|tracking": true, "client|list": true, "acl|log": true, "auth": true, "bgsave": true}
+var barriers = map[string]bool{"info": true, "hello": true, "reset": true, "monitor": true, "quord.session": true, "quord.follow": true, "client|tracking": true, "client|list": true, "acl|log": true, "auth": true, "bgsave": true}
 
 // waitForGroups are the commands of the Session that wait for tablets or for the system group. They are barriers, too.
 var waitForGroups = map[string]bool{"wait": true, "waitaof": true, "watch": true, "config|set": true, "acl|setuser": true, "acl|deluser": true, "save": true}

@@ -33,6 +33,11 @@ var backupCommands = []eval.Spec{
 		}}},
 	},
 	{
+		Name: "quord.follow", Summary: "Marks the connection as that of `quord restore --follow`. A cluster that is or was a standby refuses its writes.",
+		Since: "0.1.0", Complexity: eval.Constant, Format: format.StandbyRole.Since, // for scripts; a session takes it in every format
+		Arity: 1, Flags: handshake | eval.NoMulti, Categories: eval.ConnectionCategory,
+	},
+	{
 		Name: "quord.store", Summary: "Stores a part of a key from a backup.",
 		Since: "0.1.0", Complexity: "O(N) where N is the size of the part.", Format: format.Backups.Since,
 		Arity: -4, Flags: eval.Write | eval.DenyOOM | eval.NoScript | eval.NoMulti | eval.StaysAtTablet, First: 1, Last: 1, Step: 1, KeyFlags: "OW update", Categories: eval.KeyspaceCategory | eval.DangerousCategory,

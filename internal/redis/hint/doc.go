@@ -17,7 +17,7 @@
 // Numbers are uvarint unless a size is given. A blob is a length and as many bytes.
 //
 //	stream   origin (16 bytes)  boot (8)  serial (8)
-//	hint     number  time  command
+//	hint     number  time  unless the role is 0: the byte 0x80 and the role  command
 //	command  database (1 byte)  number of arguments  each argument (blob)
 //	run      stream  number of hints  the hints
 //

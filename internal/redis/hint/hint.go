@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/codec"
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/role"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
 )
@@ -55,7 +56,12 @@ type Hint struct {
 	// Time is the tablet time at which the origin took the hint, as the sender has calculated it, in milliseconds since 1970. A TTL counts
 	// from it. 0 means unknown.
 	Time int64
+	// Role is that of the cluster, as the origin knew it when it took the hint.
+	Role role.Role
 }
+
+// withRole and the role precede the command unless the role is 0. No database has this number.
+const withRole = 0x80
 
 // Key returns the key that the hint writes.
 func (h *Hint) Key() []byte { return h.Command.Args[1] }
@@ -67,6 +73,9 @@ func (h *Hint) TimeIn(previous, now int64) int64 { return min(max(cmp.Or(h.Time,
 // Size returns an upper bound for the size of the encoded hint in bytes.
 func (h *Hint) Size() int {
 	size := 3*binary.MaxVarintLen64 + 1
+	if h.Role != 0 {
+		size += 1 + binary.MaxVarintLen64
+	}
 	for _, arg := range h.Command.Args {
 		size += binary.MaxVarintLen32 + len(arg)
 	}
@@ -75,13 +84,24 @@ func (h *Hint) Size() int {
 
 // Append appends the encoded hint.
 func (h *Hint) Append(dst []byte) []byte {
-	return appendCommand(binary.AppendUvarint(binary.AppendUvarint(dst, h.Number), uint64(max(h.Time, 0))), &h.Command)
+	dst = binary.AppendUvarint(binary.AppendUvarint(dst, h.Number), uint64(max(h.Time, 0)))
+	if h.Role != 0 {
+		dst = binary.AppendUvarint(append(dst, withRole), uint64(h.Role))
+	}
+	return appendCommand(dst, &h.Command)
 }
 
 // Decode decodes the output of Hint.Append, which the result aliases. The caller checks r for a failure. Without one, the command has a
 // key, but may be unknown.
 func Decode(r *codec.Reader) Hint {
-	h := Hint{Number: r.Uvarint(), Time: int64(r.Uvarint()), Command: decodeCommand(r)}
+	h := Hint{Number: r.Uvarint(), Time: int64(r.Uvarint())}
+	if rest := r.Rest(); len(rest) > 0 && rest[0] == withRole {
+		r.Byte()
+		if h.Role = role.Role(r.Uvarint()); h.Role < 1 || h.Role > role.Max {
+			r.Fail()
+		}
+	}
+	h.Command = decodeCommand(r)
 	if h.Number == 0 || h.Number > math.MaxInt64 || h.Time < 0 || len(h.Command.Args) < 2 {
 		r.Fail()
 	}

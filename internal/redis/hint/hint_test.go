@@ -20,7 +20,7 @@ func sampleRun() hint.Run {
 	return hint.Run{Stream: hint.Stream{Origin: ident.NodeID{1, 2}, Boot: 3, Serial: 4}, Hints: []hint.Hint{
 		{Number: 1, Command: parse("set cart:1 v"), Time: 5},
 		{Number: 7, Command: other},
-		{Number: 8, Command: parse("incr cart:3"), Time: 1500},
+		{Number: 8, Command: parse("incr cart:3"), Time: 1500, Role: 2},
 	}}
 }
 

@@ -143,7 +143,7 @@ func Make(dirs []Directory, system uint32, cluster ident.ClusterID) (*Plan, erro
 	if err != nil {
 		return nil, err
 	}
-	p.shareRole()
+	p.shareRole(newest)
 	if p.Registry, err = newest.Recover(cluster, slots, survivors, p.Time); err != nil {
 		return p, err
 	}
@@ -157,12 +157,11 @@ func Make(dirs []Directory, system uint32, cluster ident.ClusterID) (*Plan, erro
 	return p, nil
 }
 
-// shareRole gives all tablets the highest role among them. Otherwise clients could write to a lost or lagging tablet of a standby.
-func (p *Plan) shareRole() {
-	highest := slices.MaxFunc(p.Tablets, func(a, b Tablet) int { return cmp.Compare(a.Copy.Role, b.Copy.Role) }).Copy
+// shareRole gives all tablets the highest role among them and the registry. Otherwise clients could write to a lost or lagging tablet of a standby.
+func (p *Plan) shareRole(r *registry.Registry) {
+	highest := slices.MaxFunc(p.Tablets, func(a, b Tablet) int { return cmp.Compare(a.Copy.Role, b.Copy.Role) }).Copy.Role
 	for i := range p.Tablets {
-		r := &p.Tablets[i].Restart
-		r.Role, r.RoleSince = highest.Role, highest.RoleSince
+		p.Tablets[i].Restart.Role = max(highest, r.Role())
 	}
 }
 

@@ -250,7 +250,7 @@ func TestAllTabletsGetTheHighestRole(t *testing.T) {
 	reg, ids := cluster(t, 3, 4)
 	lagging := at(descriptor(4, ids...), 3, 90)
 	standby := lagging
-	standby.Role, standby.RoleSince = 3, 77
+	standby.Role = 3
 	p, err := Make([]Directory{dir("a", ids[0], reg, map[uint32]tablet.Copy{4096: lagging, 8192: standby})}, system, ident.ClusterID{2})
 	if err != nil {
 		t.Fatal(err)
@@ -268,8 +268,8 @@ func TestAllTabletsGetTheHighestRole(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if c, _, err := tablet.Inspect(store, kv.Group{ID: x.Tablet}); err != nil || c.Role != 3 || c.RoleSince != 77 {
-			t.Errorf("tablet %d has the role %d since %d: %v", x.Tablet, c.Role, c.RoleSince, err)
+		if c, _, err := tablet.Inspect(store, kv.Group{ID: x.Tablet}); err != nil || c.Role != 3 {
+			t.Errorf("tablet %d has the role %d: %v", x.Tablet, c.Role, err)
 		}
 	}
 }

@@ -63,7 +63,6 @@ type ApplyContext struct {
 	Sizes
 	upper       upperCount
 	role        role.Role    // that of State
-	roleSince   int64        // that of State
 	kept        []KeptSlot   // that of State, changed in place
 	keptChanges []keptChange // of this entry
 	hints       *hintState   // that of State, changed in place; nil outside the log

@@ -74,8 +74,8 @@ func (v *writeView) mergeHint(h *hint.Hint) (problem string) {
 		return "the key is not always writable"
 	case h.Time < m.hints.horizonAt(m.Time):
 		return "the hint is older than the stamps that the tablet has removed"
-	case h.Time < m.roleSince:
-		return "the hint is older than the latest change of the cluster's role as a standby"
+	case h.Role < m.role: // its time would not tell, because that is an estimate
+		return "the node that took the hint did not know that the cluster had become a standby"
 	}
 	v.Select(h.Command.Database)
 	v.stampAt(h.Time)

@@ -26,7 +26,9 @@ func TestARoleDecidesWhoWrites(t *testing.T) {
 	first, second := role.Standby(1).Job("keys"), role.Standby(2).Job("keys")
 	send(0, words("_attempt", restore, "5"), "+OK")
 	send(0, words("_attempt", first, "6"), "-READONLY")
+	send(role.Following, line("set k restored"), "+OK")
 	send(0, line("_role 1"), ":1")
+	send(role.Following, line("set k late"), "-READONLY")
 	send(5, line("set k late"), "-SUPERSEDED")
 	for _, job := range []string{restore, "restore", second} {
 		send(0, words("_attempt", job, "6"), "-READONLY")
@@ -45,6 +47,7 @@ func TestARoleDecidesWhoWrites(t *testing.T) {
 	send(8, line("_role 2"), ":2")
 	send(0, line("set k new"), "+OK")
 	send(8, line("del k"), "-SUPERSEDED")
+	send(role.Following, line("del k"), "-READONLY")
 	send(0, line("_role 1"), ":2") // from a stalled node
 	for job, want := range map[string]string{first: "-READONLY", restore: "-READONLY", "standby of 1": "-READONLY", "restore": "+OK"} {
 		send(0, words("_attempt", job, "9"), want)
@@ -75,22 +78,13 @@ func TestTheCoordinatorOfAStandbyRefusesWrites(t *testing.T) {
 // A node that was cut off may hold hints from before the promotion. They would overwrite what the follower has copied.
 func TestAPromotedTabletRejectsEarlierHints(t *testing.T) {
 	c := newCarts(t)
-	c.lead(100, "_role 1")
-	c.lead(300, "_role 2")
-	var stored State
-	r := codec.NewReader(c.state.AppendPartition(nil))
-	if stored.DecodePartition(&r); stored.RoleSince() != someTime+300 {
-		t.Errorf("the stored role has the time %d", stored.RoleSince())
-	}
-	c.merge(500, stream(1), append(hintsAt(50, "set c1 early"), hintsAt(200, "set c1 twice;set c2 stray")[1]))
-	c.merge(500, stream(2), hintsAt(400, "set c3 new"))
-	if got := c.submit(line("exists c1 c2"), line("exists c3")).Replies; string(got[0]) != ":0\r\n" || string(got[1]) != ":1\r\n" || len(c.rejections()) != 2 {
+	c.lead(100, "_role 3")
+	c.lead(300, "_role 4")
+	hints := hintsAt(400, "set c1 late;set c2 untimed;set c3 earlier;set c4 new")
+	hints[1].Time, hints[2].Role, hints[3].Role = 0, 2, 4
+	c.merge(500, stream(1), hints)
+	if got := c.submit(line("exists c1 c2 c3"), line("exists c4")).Replies; string(got[0]) != ":0\r\n" || string(got[1]) != ":1\r\n" || len(c.rejections()) != 3 {
 		t.Errorf("EXISTS answers %q, and the rejections are %v", got, c.rejections())
-	}
-
-	c.apply(Entry{Kind: SetTime, ID: RequestID{Number: c.index + 1, Low: c.index}, Time: someTime, Layout: c.state.layout.Number()})
-	if c.state.RoleSince() != someTime {
-		t.Errorf("after the time was set back, hints before %d are rejected", c.state.RoleSince())
 	}
 }
 
@@ -99,7 +93,7 @@ func TestARecoveredStandbyHasNoAttempts(t *testing.T) {
 	c := newCarts(t)
 	c.lead(0, "_role 1")
 	c.submit(words("_attempt", role.Standby(1).Job("keys"), "7"))
-	if _, err := c.store.Apply(&kv.Write{State: c.state.RecoverRole(0, 0)}, true); err != nil {
+	if _, err := c.store.Apply(&kv.Write{State: c.state.RecoverRole(0)}, true); err != nil {
 		t.Fatal(err)
 	}
 	c.resume()

@@ -46,9 +46,8 @@ type State struct {
 	lacksFamilies bool `split:"copy"`
 	// raised is the format of the tablet, or 0 for format 1. A SetFormat changes it.
 	raised format.Number `split:"copy"`
-	// role is raised by the command _role. roleSince is the tablet time of that, or 0.
-	role      role.Role `split:"copy"`
-	roleSince int64     `split:"copy"`
+	// role is raised by the command _role.
+	role role.Role `split:"copy"`
 	// batch has no locks when the tablet is split.
 	batch batchState `split:"copy"`
 	// hints is zero unless the tablet has had an always-writable keyspace. See hintState.upperHalf for splits.
@@ -108,7 +107,7 @@ const withHistory = 1 << 31
 
 // AppendPartition appends the encoded partition: the first slot and the end of the slots; log index of the CountSplit,
 // first slot of the upper half, databases whose keys were all deleted since (a set as in Counts), changes of the
-// sizes, layout, slots in which keys are kept together, unless the format is 1: the format, the role and its time unless it is 0, the Swaps, the batchState,
+// sizes, layout, slots in which keys are kept together, unless the format is 1: the format, the role unless it is 0, the Swaps, the batchState,
 // the number of parked sessions and the hintState. Numbers are uvarint.
 func (s *State) AppendPartition(dst []byte) []byte {
 	u := &s.upper
@@ -129,7 +128,7 @@ func (s *State) AppendPartition(dst []byte) []byte {
 		}
 		dst = binary.AppendUvarint(dst, uint64(flagged))
 		if flagged&withRole != 0 {
-			dst = binary.AppendUvarint(binary.AppendUvarint(dst, uint64(s.role)), uint64(s.roleSince))
+			dst = binary.AppendUvarint(dst, uint64(s.role))
 		}
 		if flagged&withTally != 0 {
 			dst = s.tally.Append(dst)
@@ -158,7 +157,7 @@ func (s *State) DecodePartition(r *codec.Reader) {
 	if len(r.Rest()) > 0 {
 		s.raised = format.Number(r.Uvarint32())
 		if s.raised&withRole != 0 {
-			s.raised, s.role, s.roleSince = s.raised&^withRole, role.Role(r.Uvarint()), int64(r.Uvarint())
+			s.raised, s.role = s.raised&^withRole, role.Role(r.Uvarint())
 			if s.role < 1 || s.role > role.Max {
 				r.Fail()
 			}

@@ -29,9 +29,8 @@ type Copy struct {
 	Slots      slot.Range
 	// Layout is the newest one in the state or the log. That of the state does not count if its families cannot be read.
 	Layout *slot.Layout
-	// Role and RoleSince are those in the state.
-	Role      role.Role
-	RoleSince int64
+	// Role is that in the state.
+	Role role.Role
 	// CorruptTail is set if entries after Last are damaged.
 	CorruptTail bool
 	// staged is set if the store has a complete snapshot that is not installed yet. The other fields describe the
@@ -48,7 +47,7 @@ func Inspect(store kv.Store, log kv.Group) (Copy, bool, error) {
 	}
 	c := Copy{
 		Last: h.applied, Applied: h.applied, Term: max(log.Hard.Term, h.applied.Term), Time: h.state.Time,
-		Descriptor: h.descriptor, Slots: h.state.Slots(), Role: h.state.Role(), RoleSince: h.state.RoleSince(), staged: staged,
+		Descriptor: h.descriptor, Slots: h.state.Slots(), Role: h.state.Role(), staged: staged,
 	}
 	if h.state.LoadFamilies(store) == nil {
 		c.Layout = h.state.Layout()
@@ -204,9 +203,8 @@ type Restart struct {
 	Term    uint64
 	// Skip is the number of log indexes that the replica leaves out.
 	Skip uint64
-	// Role is the lowest role that the replica gets, and RoleSince is the time of that role.
-	Role      role.Role
-	RoleSince int64
+	// Role is the lowest role that the replica gets.
+	Role role.Role
 }
 
 // create returns the Write that creates the replica with a state that includes its log up to index.
@@ -238,7 +236,7 @@ func (c *Copy) Restart(store kv.Store, tablet uint32, parts ...Restart) (*kv.Wri
 		if err != nil {
 			return nil, err
 		}
-		results = append(results, state.RecoverRole(r.Role, r.RoleSince)...)
+		results = append(results, state.RecoverRole(r.Role)...)
 		index := c.Last.Index + 1 + r.Skip
 		part := r.create(index, state)
 		w.Log = append(w.Log, part.Log...)
@@ -255,7 +253,7 @@ func (c *Copy) Staged() bool { return c.staged }
 // format 1, until its leader raises that.
 func (r Restart) CreateEmpty(time int64) *kv.Write {
 	state := statemachine.NewState(r.Slots, time)
-	ops := state.RecoverRole(r.Role, r.RoleSince)
+	ops := state.RecoverRole(r.Role)
 	w := r.create(1, &state)
 	w.State = append(w.State, ops...)
 	return w

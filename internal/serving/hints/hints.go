@@ -8,6 +8,7 @@ import (
 	"github.com/quorddb/quord/internal/base/codec"
 	"github.com/quorddb/quord/internal/base/eventlog"
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/role"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/redis/hint"
@@ -49,8 +50,8 @@ type Host interface {
 	ClocksShow(now int64, n int) bool
 	// MedianClock returns the median of the members' wall clocks.
 	MedianClock() int64
-	// Parameters returns those of the registry.
-	Parameters() map[string]string
+	// Role returns the role of the cluster in this node's registry.
+	Role() role.Role
 	// KeepsGuesses reports whether the cluster has format.GuessedTimes.
 	KeepsGuesses() bool
 	// Replicas returns the other connected nodes that probably have a replica of a tablet.
@@ -100,9 +101,8 @@ type Hints struct {
 	disk     disk
 	oldest   atomic.Uint64 // position of the oldest hint of this node's clients, or 0
 
-	damage  damage // gap.go
-	guess   guess  // guess.go
-	standby standby
+	damage damage // gap.go
+	guess  guess  // guess.go
 
 	// The streams (stream.go).
 	stream   stream

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/eventlog"
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/role"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/redis/hint"
@@ -62,7 +63,7 @@ func (n *node) Holders() []ident.NodeID          { return slices.Clone(n.holders
 func (n *node) Members() []ident.NodeID          { return []ident.NodeID{self, other} }
 func (n *node) ClocksShow(int64, int) bool       { return true }
 func (n *node) MedianClock() int64               { return n.node.Clock.Wall }
-func (n *node) Parameters() map[string]string    { return nil }
+func (n *node) Role() role.Role                  { return 0 }
 func (n *node) KeepsGuesses() bool               { return true }
 func (n *node) Refusal() string                  { return "" }
 func (n *node) Replicas(uint32) []ident.NodeID   { return nil }

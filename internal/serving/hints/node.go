@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/role"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/redis/hint"
@@ -135,4 +136,4 @@ func (h nodeHost) PreviewEmpty(t uint32, p *hint.Preview) []byte {
 	return statemachine.PreviewEmpty(p, cmp.Or(now, h.node.Clock.Wall), h.maxValue)
 }
 
-func (h nodeHost) Parameters() map[string]string { return h.node.Members.Registry().Parameters() }
+func (h nodeHost) Role() role.Role { return h.node.Members.Registry().Role() }

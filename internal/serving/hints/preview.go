@@ -148,9 +148,12 @@ func (j *job) see(seen *hint.Previewed) bool {
 func (j *job) reply(reply []byte) bool {
 	h, c := j.all, j.command()
 	if j.req.Write && reply[0] != '-' {
-		why := h.refusal(costOf(&hint.Hint{Command: *c}))
+		why := h.refusal(costOf(&hint.Hint{Command: *c, Role: h.host.Role()}))
 		if !h.node.Slots().Layout().TakesHints(c.Database, c.Args[1]) {
 			why = "the keyspace is no longer always writable"
+		}
+		if h.host.Role().IsStandby() {
+			why = "the cluster has become a standby"
 		}
 		if why != "" {
 			h.stats.Refused++

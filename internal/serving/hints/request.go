@@ -109,7 +109,7 @@ func (j *job) advance() {
 		return
 	}
 	q, alone, late := h.find(r.Tablet), answerable(h.slots.Layout(), r, 0), h.node.Now >= j.begun+Patience
-	alone = alone && !(r.Write && h.standby.holds(h.host.Parameters()))
+	alone = alone && !(r.Write && h.host.Role().IsStandby())
 	leaderless, noRoom := q != nil && q.leaderless, q != nil && q.noRoom
 	switch {
 	case alone && leaderless:

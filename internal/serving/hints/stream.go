@@ -74,7 +74,7 @@ func (h *Hints) take(t uint32, c request.Command) uint64 {
 	}
 	s.number++
 	own, _ := request.Clone([]request.Command{c})
-	e := &held{Hint: hint.Hint{Number: s.number, Command: own[0]}, stream: s.name}
+	e := &held{Hint: hint.Hint{Number: s.number, Command: own[0], Role: h.host.Role()}, stream: s.name}
 	h.timeOf(t, e)
 	h.store(e)
 	s.last = e.position
