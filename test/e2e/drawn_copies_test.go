@@ -31,6 +31,7 @@ type way struct {
 	restores bool   // from a backup
 	replays  bool   // with the archive of changes
 	follows  bool   // until Ctrl-C
+	promotes bool   // in the place of Ctrl-C, with `quord standby promote`
 	format   string // of an exported file
 }
 
@@ -38,6 +39,7 @@ var ways = []way{
 	{name: "restore", restores: true},
 	{name: "moment", restores: true, replays: true},
 	{name: "standby", restores: true, replays: true, follows: true},
+	{name: "promoted standby", restores: true, replays: true, follows: true, promotes: true},
 	{name: "import"},
 	{name: "following import", follows: true},
 	{name: "lines", format: "jsonl"},
@@ -54,6 +56,7 @@ type draw struct {
 	nodes, tablets           int    // of the target
 	used                     bool   // the target has keys
 	interruption             string
+	abandoned                bool // an interrupted follower does not start again, so the promotion reads the archive
 }
 
 func oneOf[T any](r *rand.Rand, all ...T) T { return all[r.IntN(len(all))] }
@@ -67,7 +70,8 @@ func newDraw(seed uint64) draw {
 		nodes: oneOf(r, 1, 1, 3), tablets: oneOf(r, 1, 4), used: r.IntN(2) == 0,
 		interruption: oneOf(r, "none", "kill", "ctrl-c", "crash of a node"),
 	}
-	if d.restores || d.format != "" {
+	d.abandoned = d.promotes && r.IntN(2) == 0
+	if d.restores && !d.promotes || d.format != "" {
 		d.only = oneOf(r, "", "", "--match", "--db")
 	}
 	return d
@@ -138,6 +142,11 @@ func (c *drawnCopy) prepare(ctx context.Context) {
 		c.args = []string{"import", c.place}
 	case !c.restores:
 		c.args = []string{"import", "--from", c.from.Addr}
+	case c.promotes:
+		c.args, c.earlier = []string{"standby", "follow", c.place, "--keyspaces"}, map[string]string{}
+		c.addIf(c.used, "--discard-writes")
+		c.addIf(c.users, "--users")
+		return
 	default:
 		if !c.replays {
 			expect(ctx, c.t, c.from, 0, " as of ", "backup", c.place)
@@ -165,6 +174,9 @@ func (c *drawnCopy) copy(ctx context.Context) string {
 	interruption, tight, expiring := c.interruption, c.targetLimit.tight, c.follows
 	for {
 		said, ok := c.attempt(ctx, interruption)
+		if c.abandoned && !ok && c.args[1] == "follow" && c.hasFollowed(ctx) {
+			c.args = []string{"standby", "promote", c.place}
+		}
 		c.t.Logf("quord %v, interruption: %s, success: %t\n%.3000s", c.args, interruption, ok, said)
 		switch {
 		case ok:
@@ -180,7 +192,7 @@ func (c *drawnCopy) copy(ctx context.Context) string {
 			c.targetLimit.set(ctx, c.t, c.target, roomyLimit)
 		case expiring && strings.Contains(said, "has changed during the last comparison"):
 			expiring = false
-		case c.follows && !slices.Contains(c.args, "--replace") && strings.Contains(said, "--replace") && c.final != nil:
+		case c.follows && !c.promotes && !slices.Contains(c.args, "--replace") && strings.Contains(said, "--replace") && c.final != nil:
 			c.args = append(c.args, "--replace") // programs may use a standby that was complete once
 		default:
 			c.t.Fatal("the command has failed without a cause")
@@ -205,19 +217,60 @@ func (c *drawnCopy) attempt(ctx context.Context, interruption string) (said stri
 		must(c.t, n.Start())
 		must(c.t, n.WaitReady(ctx))
 	}
-	if c.follows && interruption != "kill" && interruption != "ctrl-c" {
-		until(ctx, c.t, func() bool { return v.hasEnded() || strings.Contains(v.output(), "Ctrl-C") }, v.output)
+	if c.follows && interruption != "kill" && interruption != "ctrl-c" && c.args[1] != "promote" {
+		switchOver := map[bool]string{false: "Ctrl-C", true: "makes the cluster writable"}[c.promotes]
+		until(ctx, c.t, func() bool { return v.hasEnded() || strings.Contains(v.output(), switchOver) }, v.output)
 		if c.final == nil && !v.hasEnded() {
 			written = nil // the source may evict them
 			c.changeSource(ctx)
 		}
+		if c.promotes && !v.hasEnded() {
+			said = c.promote(ctx)
+		}
 		v.signal(os.Interrupt)
 	}
 	<-v.ended
-	if ok = v.ProcessState.Success(); !ok && len(written) > 0 {
+	said, ok = v.output()+said, v.ProcessState.Success()
+	if c.promotes {
+		ok = c.checkRole(ctx, said) && ok
+	}
+	if !ok && len(written) > 0 {
 		c.checkUnfinished(ctx, written)
 	}
-	return v.output(), ok
+	return said, ok
+}
+
+// promote asks the follower to promote the target, and returns the output.
+func (c *drawnCopy) promote(ctx context.Context) string {
+	out, errs, code, err := cluster.Run(ctx, "standby", "promote", "--addr", c.to.Nodes[0].Addr)
+	if err != nil || (code == 0) != strings.Contains(string(out), "It has the keys as of") {
+		c.t.Fatalf("the promotion ends with %d, %v:\n%s%s", code, err, out, errs)
+	}
+	return string(out) + string(errs)
+}
+
+// checkRole checks that the target takes writes if and only if a command has said so, and reports whether it does.
+func (c *drawnCopy) checkRole(ctx context.Context, said string) (promoted bool) {
+	promoted = strings.Contains(said, "is promoted, and takes writes")
+	if !promoted && !c.hasFollowed(ctx) {
+		return false
+	}
+	var err error
+	until(ctx, c.t, func() bool {
+		err = c.target.Del(ctx, "stray").Err()
+		return err == nil || strings.HasPrefix(err.Error(), "READONLY")
+	}, func() string { return fmt.Sprint("DEL answers ", err) })
+	if (err == nil) != promoted {
+		c.t.Fatalf("DEL answers %v after:\n%s", err, said)
+	}
+	return promoted
+}
+
+// hasFollowed reports whether the target has the record of a follower.
+func (c *drawnCopy) hasFollowed(ctx context.Context) bool {
+	s, err := c.to.WaitStatus(ctx, c.to.Nodes[0], func(admin.Status) bool { return true })
+	must(c.t, err)
+	return s.Backups.Standby.IsRole()
 }
 
 // checkUnfinished checks the target after a failure. It had some keys before that.
@@ -231,7 +284,7 @@ func (c *drawnCopy) checkUnfinished(ctx context.Context, written []string) {
 		return
 	}
 	_, err = c.to.WaitStatus(within(c.t, time.Minute, "a status that tells of the unfinished copy"), c.to.Nodes[0], func(s admin.Status) bool {
-		return strings.Contains(fmt.Sprint(s.Why, s.Warnings), "quord restore")
+		return strings.Contains(fmt.Sprint(s.Why, s.Warnings), "quord "+c.args[0])
 	})
 	must(c.t, err)
 }
@@ -268,7 +321,7 @@ func (c *drawnCopy) checkKeys(ctx context.Context, said string) {
 
 // checkCluster checks that nothing is unfinished, and that the target has what was asked for besides keys.
 func (c *drawnCopy) checkCluster(ctx context.Context) {
-	_, err := c.to.WaitStatus(ctx, c.to.Nodes[0], func(s admin.Status) bool { return s.Backups.Restore == nil })
+	_, err := c.to.WaitStatus(ctx, c.to.Nodes[0], func(s admin.Status) bool { return s.Backups.Restore == nil && !s.Backups.Standby.IsRole() })
 	must(c.t, err)
 	users, err := c.target.Do(ctx, "ACL", "USERS").StringSlice()
 	if err != nil || slices.Contains(users, "reader") != (c.restores && c.users) {
