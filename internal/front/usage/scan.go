@@ -28,8 +28,6 @@ const (
 	gathered = 1024
 	// patience is how long a request waits for its tablet.
 	patience = 3 * time.Second
-	// maxRetries bounds the repetitions after splits and moves.
-	maxRetries = 16
 )
 
 // lane is a range of slots in one database that is scanned from its cursor on. The lanes of a tablet share requests.
@@ -38,7 +36,6 @@ type lane struct {
 	cursor   uint64
 	end      uint16
 	count    int64 // for the next call
-	retries  int
 }
 
 // wanted is a key of the sample whose size is still unknown.
@@ -46,7 +43,6 @@ type wanted struct {
 	database uint8
 	name     []byte
 	weight   float64
-	retries  int
 }
 
 // scan is one measurement.
@@ -244,8 +240,6 @@ type task interface {
 	command() request.Command
 	// isMoving reports whether only the coordinator can execute the command.
 	isMoving(*slot.Map) bool
-	// retry counts a repetition, and reports whether it is allowed.
-	retry() bool
 }
 
 func (l *lane) tablet(slots *slot.Map) uint32 {
@@ -259,8 +253,6 @@ func (l *lane) command() request.Command {
 
 func (l *lane) isMoving(*slot.Map) bool { return false }
 
-func (l *lane) retry() bool { l.retries++; return l.retries <= maxRetries }
-
 func (w *wanted) tablet(slots *slot.Map) uint32 { return slots.TabletOf(w.database, w.name) }
 
 func (w *wanted) command() request.Command {
@@ -270,8 +262,6 @@ func (w *wanted) command() request.Command {
 func (w *wanted) isMoving(slots *slot.Map) bool {
 	return slots.Layout().HasTwoPlaces(w.database, w.name)
 }
-
-func (w *wanted) retry() bool { w.retries++; return w.retries <= maxRetries }
 
 func inDatabase(database uint8, args ...[]byte) request.Command {
 	cmd := request.NewCommand(args...)
@@ -285,12 +275,9 @@ type destination struct {
 	coordinated bool
 }
 
-// ask sends one request to each destination of the tasks, and passes the replies to take. It returns the tasks that need another round.
-// It drops those of tablets that have failed, so that each costs one wait.
-func ask[T task](s *scan, tasks []T, take func(t T, tablet slot.Range, reply []byte) (more bool, err error)) (left []T) {
-	slots := s.node.Slots()
-	var reqs []*request.Request
-	var asked [][]T // for each request
+// divide returns one request for each destination of the tasks, the tasks of each request, and those that have to wait for another round.
+// It drops the tasks of tablets that have failed, so that each costs one wait.
+func divide[T task](s *scan, slots *slot.Map, tasks []T) (reqs []*request.Request, asked [][]T, left []T) {
 	positions := map[destination]int{}
 	for _, t := range tasks {
 		to := destination{tablet: t.tablet(slots)}
@@ -312,14 +299,25 @@ func ask[T task](s *scan, tasks []T, take func(t T, tablet slot.Range, reply []b
 			positions[to], reqs, asked = len(reqs), append(reqs, r), append(asked, []T{t})
 		}
 	}
-	fanout.Ask(s.node, reqs...)
+	return reqs, asked, left
+}
+
+// ask sends the commands of tasks, and passes the replies to take. It returns the tasks that need another round.
+func ask[T task](s *scan, tasks []T, take func(t T, tablet slot.Range, reply []byte) (more bool, err error)) (left []T) {
+	var asked [][]T // for each request
+	var slots *slot.Map
+	reqs := fanout.Aim(s.node, func(present *slot.Map) (reqs []*request.Request) {
+		slots = present
+		reqs, asked, left = divide(s, slots, tasks)
+		return reqs
+	})
 	for at, r := range reqs {
 		for i, t := range asked[at] {
 			more, problem := true, ""
 			switch {
-			case r.Failure != nil && (!fanout.Redirected(s.node.Slots(), r) || !t.retry()):
+			case r.Failure != nil:
 				problem = r.Failure.Error()
-			case r.Failure != nil, i >= len(r.Replies):
+			case i >= len(r.Replies):
 			case bytes.HasPrefix(r.Replies[i], []byte("-")):
 				problem = strings.TrimSpace(string(r.Replies[i][1:]))
 			default:

@@ -76,3 +76,32 @@ func TestMemoryBoundsTheSample(t *testing.T) {
 		}
 	}
 }
+
+// splitsOnce has one tablet until the first request, which it refuses.
+type splitsOnce struct {
+	twoTablets
+	split bool
+}
+
+func (n *splitsOnce) Slots() *slot.Map { return slot.Uniform(map[bool]int{false: 1, true: 2}[n.split]) }
+
+func (n *splitsOnce) TryRead(_ time.Duration, r *request.Request) bool {
+	if !n.split {
+		n.split, r.Failure = true, &request.Failure{Outcome: request.Moved}
+		return true
+	}
+	for range r.Commands {
+		r.Replies = append(r.Replies, resp.AppendInt(nil, int64(r.Tablet)))
+	}
+	return true
+}
+
+// The cluster splits tablets by itself. A measurement would then report the tablet as missing, or leave out its upper half.
+func TestAMeasurementFollowsASplit(t *testing.T) {
+	s := newScan(new(splitsOnce), Options{})
+	s.wanted = []*wanted{{name: []byte("a")}, {name: []byte("b")}}
+	s.run(t.Context(), "")
+	if m := s.measured[0]; len(m) != 2 || m[0].bytes != slot.Count/2 || m[1].bytes != 0 || len(s.missing()) > 0 {
+		t.Errorf("measured are %+v, and missing are %+v", m, s.missing())
+	}
+}

@@ -1,6 +1,7 @@
 package fanout
 
 import (
+	"cmp"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -52,12 +53,12 @@ func (g *group) Ended(*request.Request) {
 }
 
 // Aim executes the requests that build returns for the present tablets, and returns them when they have ended. If one was Redirected,
-// Aim builds all of them again, with the deadline of that one. So at most one request may write.
+// Aim builds all of them again, with the deadline of that one unless build sets another. So at most one request may write.
 func Aim(h Host, build func(*slot.Map) []*request.Request) []*request.Request {
 	for deadline := time.Duration(0); ; {
 		reqs := build(h.Slots())
 		for _, r := range reqs {
-			r.Deadline = deadline
+			r.Deadline = cmp.Or(r.Deadline, deadline)
 		}
 		Ask(h, reqs...)
 		slots := h.Slots()
