@@ -204,7 +204,10 @@ func TestAStandbyUnderFaults(t *testing.T) {
 			var whole map[string]bool // the keys with which the promotion was sent
 			var acknowledged []string // before that
 			lowest, highest := standby, standby
-			for highest == standby {
+			for tries := 0; highest == standby; tries++ {
+				if tries == 5 { // the rival may supersede each attempt
+					w.rivals[0].job = ""
+				}
 				var attempt uint32
 				if !w.try(0, beginning(standby.Job("keys"), &attempt)) || !w.copyKeys(attempt) {
 					continue

@@ -18,11 +18,21 @@ import (
 )
 
 // BeginAttempt supersedes the earlier attempts of a job, and returns the new one.
+//
+// Two attempts that begin at once may reach the tablets in different orders, so that each holds in some. One of them could then promote its
+// tablets while the other one still writes. So the attempt of a follower counts only if it still holds in all tablets afterwards.
 func BeginAttempt(c *fanout.Client, job []byte) (attempt uint32, err error) {
 	attempt = 1 + uint32(c.Random()%uint64(role.Following-1))
 	begin := request.NewCommand(command.BeginAttempt(job, attempt)...)
 	if err := fanout.ChangeEach(c, fanout.Tablets(c.Slots()), begin, "told"); err != nil { // also from a tablet that has the old format
 		return 0, err
+	}
+	if role.IsOfFollower(string(job)) {
+		check := request.NewCommand(command.CheckAttempt()...)
+		check.Attempt = attempt
+		if err := fanout.ChangeEach(c, fanout.Tablets(c.Slots()), check, "asked"); err != nil {
+			return 0, err
+		}
 	}
 	return attempt, endBatch(c)
 }
