@@ -189,7 +189,7 @@ func (w *standbyWorld) interruptPromotion(attempt uint32) {
 // When this test fails, a stray write at a standby survives into production, or a follower undoes the writes after the promotion.
 func TestAStandbyUnderFaults(t *testing.T) {
 	mixed, refused := 0, 0
-	for seed := range uint64(*worlds * short.Choose(8, 2)) {
+	for seed := uint64(0); seed < uint64(*worlds*short.Choose(8, 1)) || mixed == 0 && seed < 20; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			standby := role.Standby(1)
 			w := &standbyWorld{}

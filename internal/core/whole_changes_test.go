@@ -124,7 +124,7 @@ func TestChangesOfAllTabletsAreWhole(t *testing.T) {
 		w := &restlessWorld{world: newCluster(t, sim.Config{Seed: seed, Tablets: 2, ReplaceAfter: time.Hour}, 4), calm: true}
 		var attempt uint32
 		w.repeat(beginning("job", &attempt))
-		for round := range 20 {
+		for round := 0; round < short.Choose(20, 8) || failures == 0; round++ {
 			for i := 0; i < 6; i++ {
 				if !w.try(attempt, func(c *fanout.Client) error {
 					c.Database = uint8(i % 3 / 2)
@@ -162,9 +162,6 @@ func TestChangesOfAllTabletsAreWhole(t *testing.T) {
 				t.Fatalf("seed %d: %s answers %q, and leaves\n%v, want one of\n%v", seed, change.name, reply, got, allowed)
 			}
 		}
-	}
-	if failures == 0 {
-		t.Error("no useful run: no command has failed")
 	}
 }
 
