@@ -145,7 +145,7 @@ type patience struct {
 	// name, if not empty, is a host. While it has addresses, the wait counts from the node's latest no. So a pod that is to stop stays as
 	// long as other pods go on and need it, but not if all of them stop, and not if its node hangs.
 	name string
-	// until, if not empty, is a host whose removal ends the wait. Nobody needs the pods of a cluster that is being uninstalled.
+	// until, if not empty, is a host. The wait ends when it has no addresses, so that the pods of an uninstalled cluster stop at once.
 	until string
 }
 

@@ -108,11 +108,12 @@ func (c *chart) follow(t *testing.T, source string) {
 	c.set(t, "standby.secret=storage,standby.source="+source)
 }
 
-// remove takes one of several nodes away first. Otherwise all might be expendable in the same moment, and none would wait.
+// remove first takes one of several nodes away, so that no other one is expendable. A deleted pod must then stay until the uninstallation.
 func (c *chart) remove(t *testing.T) {
 	if c.nodes > 1 {
 		sh(t, "kubectl cordon sandbox; kubectl delete pod %s-2", c.name)
 		await(t, "kubectl exec %s-0 -- quord status | grep 'not healthy'", c.name)
+		sh(t, "kubectl delete pod %s-1 --wait=false; sleep 15; kubectl exec %[1]s-1 -- quord probe servingz", c.name)
 	}
 	sh(t, "helm uninstall %s", c.name)
 }

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// podman stands in for Docker, whose commands the manual has. Without systemd it runs no health checks by itself, so `up --wait` would hang.
+// podman runs the manual's commands for Docker. Without systemd it runs no health checks by itself, so `up --wait` would hang.
 type podman struct{ singles int }
 
 // configurePodman lets podman run without systemd, and without the right to raise limits.

@@ -78,7 +78,7 @@ type story struct {
 	load  *load
 }
 
-// An operator who follows the manual loses no write, and each of its tasks works.
+// Each task of the manual works, and loses no write.
 func TestStory(t *testing.T) {
 	var s story
 	steps := []struct {

@@ -208,7 +208,7 @@ func (c *packagedCluster) backup(t *testing.T, destination string) {
 	c.nodes[0].sh(t, "systemctl enable --now quord-backup.timer; systemctl start quord-backup.service")
 }
 
-// archive runs on the machine of the daily backup, whose place it takes.
+// archive replaces the daily backup on the same machine.
 func (c *packagedCluster) archive(t *testing.T, destination string) {
 	c.nodes[0].appendTo(t, "/etc/quord/backup.env", append([]string{"BACKUP_DEST=" + destination}, storageVariables...)...)
 	c.nodes[0].sh(t, "systemctl enable --now quord-archive.service")
