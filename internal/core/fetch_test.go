@@ -89,6 +89,11 @@ func TestTheWorkerReadsNoColdKey(t *testing.T) {
 		w.mustNotHaveWaited(args[0])
 	}
 	w.forget()
+	w.must(n, fields...)
+	if w.mustNotHaveWaited("a long HSET"); w.stores[n].Widest < 64 {
+		t.Errorf("the pages for 600 fields are read by %d jobs", w.stores[n].Widest)
+	}
+	w.forget()
 	across := n.Coordinate(multi(nil, "INCR "+tag+"b", "INCR "+other))
 	if w.answered(time.Second, across); !across.OK() {
 		t.Fatal(across.Reply())

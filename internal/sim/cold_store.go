@@ -14,7 +14,9 @@ type ColdStore struct {
 	// Waited lists the keys that were read from the disk outside of a fetch.
 	Waited []string
 	// Fetched is set by each fetch.
-	Fetched  bool
+	Fetched bool
+	// Widest is the largest number of jobs in one fetch.
+	Widest   int
 	inMemory map[string]bool
 }
 
@@ -46,6 +48,7 @@ func (s *ColdStore) Get(key []byte) ([]byte, error) {
 
 // Fetch implements kv.Fetcher.
 func (s *ColdStore) Fetch(jobs int, job func(kv.Reader, int)) {
+	s.Widest = max(s.Widest, jobs)
 	for i := range jobs {
 		s.Fetched = true
 		job(fetchingState{s.Store, s}, i)

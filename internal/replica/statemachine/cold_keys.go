@@ -268,8 +268,35 @@ func (k *ColdKeys) Fetch() {
 			k.rehearsals[r.rehearsal].wanted = true
 		}
 	}
-	wanted := slices.DeleteFunc(k.rehearsals, func(r rehearsal) bool { return !r.wanted })
+	var wanted []rehearsal
+	for _, r := range k.rehearsals {
+		if r.wanted {
+			wanted = r.appendParts(wanted)
+		}
+	}
 	k.run(len(wanted), func(state kv.Reader, i int) { k.rehearse(state, &wanted[i]) })
+}
+
+// elementWords holds the writes whose arguments end with any number of elements of their only key, each with the words of one element.
+var elementWords = map[string]int{"hset": 2, "hmset": 2, "hdel": 1, "sadd": 1, "srem": 1, "zadd": 2, "zrem": 1, "geoadd": 3}
+
+// partElements is the number of elements in one part of a rehearsal.
+const partElements = 4
+
+// appendParts appends rehearsals that together read the pages of r. One rehearsal reads a page after the other, so a command with many
+// elements is cut into short ones, from its end.
+func (r rehearsal) appendParts(parts []rehearsal) []rehearsal {
+	const head = 2 // the name and the key
+	if r.expires {
+		return append(parts, r)
+	}
+	args, words := r.command.Args, partElements*elementWords[r.command.Spec.Name]
+	for ; words > 0 && len(args) >= head+2*words && len(parts) < maxColdKeys; args = args[:len(args)-words] {
+		r.command.Args = slices.Concat(args[:head], args[len(args)-words:])
+		parts = append(parts, r)
+	}
+	r.command.Args = args
+	return append(parts, r)
 }
 
 // run runs jobs side by side. A job ends at its first panic, and so at its first error: its result does not matter, and with missing data
