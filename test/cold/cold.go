@@ -67,7 +67,8 @@ func Bind(flags *flag.FlagSet) func(ctx context.Context, out io.Writer) error {
 func (r *run) all(ctx context.Context, sets []dataSet) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Hour)
 	defer cancel()
-	if r.disk, err = slowdisk.New(int64(r.mb)*12e6+16<<30, r.delay); err != nil {
+	// Three replicas and their garbage must fit, and on a disk under 16 GiB a node would take smaller checkpoints.
+	if r.disk, err = slowdisk.New(max(int64(r.mb)*9e6, 17<<30), r.delay); err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, r.disk.Remove()) }()

@@ -198,7 +198,8 @@ func (t *trial) replicas(ctx context.Context) error {
 // expiry lets scattered keys expire at one moment, when they are cold again.
 func (t *trial) expiry(ctx context.Context) error {
 	at := time.Now().Add(3 * t.duration)
-	if _, err := t.load(ctx, t.fresh(command(fmt.Sprint("PEXPIREAT ", anyKey, " ", at.UnixMilli())))); err != nil {
+	set, err := t.load(ctx, t.fresh(command(fmt.Sprint("PEXPIREAT ", anyKey, " ", at.UnixMilli()))))
+	if err != nil {
 		return err
 	}
 	for _, n := range t.cluster.Nodes { // a restart empties the caches
@@ -214,13 +215,10 @@ func (t *trial) expiry(ctx context.Context) error {
 		return err
 	}
 	return t.row(ctx, "scattered keys expire, with three replicas", func() (int64, error) {
-		for seen, idle := before, 0; ; idle++ {
+		for {
 			expired, err := t.cluster.Metric(ctx, "quord_keys_expired_total")
-			if err != nil || idle > 10 && seen > before {
-				return int64(seen - before), err
-			}
-			if expired > seen {
-				seen, idle = expired, 0
+			if err != nil || expired >= 0.9*float64(set.Operations) { // some keys were drawn twice
+				return int64(expired - before), err
 			}
 			if err := workload.Sleep(ctx, 100*time.Millisecond); err != nil {
 				return 0, err

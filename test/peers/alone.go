@@ -33,7 +33,7 @@ type soloGroup struct {
 var soloGroups = []soloGroup{
 	{"aging", "", aging.Bind},
 	{"claims", "paper.md", labTable("claims").bind},
-	{"cold", "", cold.Bind},
+	{"cold", "benchmarks.md", cold.Bind},
 	{"day", "benchmarks.md", day.Bind},
 	{"delay", "", delay.Bind},
 	{"families", "", families.bind},

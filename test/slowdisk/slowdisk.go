@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 )
 
@@ -32,7 +33,7 @@ const readaheadKiB = 128
 
 // New mounts an empty disk of some bytes, on which each read and each write takes delay longer.
 func New(size int64, delay time.Duration) (_ *Disk, err error) {
-	home, err := os.MkdirTemp("", "quord-disk-")
+	home, err := os.MkdirTemp(roomFor(size), "quord-disk-")
 	if err != nil {
 		return nil, err
 	}
@@ -66,6 +67,17 @@ func New(size int64, delay time.Duration) (_ *Disk, err error) {
 	}
 	d.undoBy("umount", d.Dir)
 	return d, nil
+}
+
+// roomFor returns a directory in memory if that has room for an image, because a real disk below it would add its own delays. Otherwise it
+// returns "".
+func roomFor(size int64) string {
+	const memory = "/dev/shm"
+	var fs syscall.Statfs_t
+	if syscall.Statfs(memory, &fs) != nil || fs.Bavail < uint64(size)/uint64(fs.Bsize) {
+		return ""
+	}
+	return memory
 }
 
 func (d *Disk) undoBy(command ...string) {
