@@ -210,6 +210,9 @@ func TestAStandbyUnderFaults(t *testing.T) {
 				}
 				var attempt uint32
 				if !w.try(0, beginning(standby.Job("keys"), &attempt)) || !w.copyKeys(attempt) {
+					if tries > 50 { // no attempt begins any more if a stalled node has sent the last promotion
+						lowest, highest = w.roles()
+					}
 					continue
 				}
 				keys := w.present()

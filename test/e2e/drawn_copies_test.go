@@ -204,7 +204,8 @@ func (c *drawnCopy) copy(ctx context.Context) string {
 func (c *drawnCopy) attempt(ctx context.Context, interruption string) (said string, ok bool) {
 	v := startCopying(ctx, c.t, append(slices.Clone(c.args), "--addr", c.to.Nodes[0].Addr))
 	var written []string
-	for interruption != "none" && len(written) == 0 && !v.hasEnded() { // each request waits for the busy node
+	hasBlobs := len(c.source.Keys(ctx, "cache:blob:*").Val()) > 0                  // a large generated value may have evicted them all
+	for interruption != "none" && hasBlobs && len(written) == 0 && !v.hasEnded() { // each request waits for the busy node
 		written = c.target.Keys(ctx, "cache:blob:*").Val()
 	}
 	switch n := c.to.Nodes[0]; interruption {
