@@ -99,6 +99,22 @@ func TestMessagesKeepTheirOrderInAHandover(t *testing.T) {
 	}
 }
 
+// A client writes a key and then publishes, or writes in another tablet. As with Redis, the event of the first write must come first.
+func TestAWriteRepliesAfterItsEvents(t *testing.T) {
+	w := newRing(t, 961, 3)
+	events := 0
+	w.PublishLag, w.OnPublish = 50*time.Millisecond, func(pubsub.Message) { events++ }
+	w.change(w.nodes[0], registry.Command{SetParameters: &registry.SetParameters{Values: map[string]string{"notify-keyspace-events": "K$"}}})
+	w.run(time.Second)
+	for i := range 20 {
+		call := w.nodes[i%3].Ask("SET", key(slots.At(i%slots.Len()).Tablet()), "v")
+		w.until(time.Second, "the reply", call.Over)
+		if !call.OK() || events != i+1 {
+			t.Fatalf("write %d has the reply %q after %d events", i+1, call.Reply(), events)
+		}
+	}
+}
+
 // publishedOnce writes keys of one tablet through all nodes and counts the events. A share of them at least must be published.
 // meanwhile is called before each write.
 func publishedOnce(t *testing.T, w *world, share float64, meanwhile func(i int)) {

@@ -4,7 +4,6 @@ import (
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/replica/tablet"
-	"github.com/quorddb/quord/internal/serving/notices"
 )
 
 // Package notices describes how the messages of log entries keep their order. This file connects it with the tablets.
@@ -22,7 +21,7 @@ func (c *Core) publishEvents() {
 
 // awaitDelivery lets the replies to a write wait for the messages of its tablet, if they have to.
 func (c *Core) awaitDelivery(p *tabletState, r *tablet.Request) {
-	if c.Format().Has(format.OrderedMessages) && notices.Waits(r.Commands) {
+	if c.Format().Has(format.OrderedMessages) && c.notices.Waits(r.Commands) {
 		r.Waiter, p.mayPublish = c.notices.Wrap(p.group, r.Commands, r.Waiter), true
 	}
 }

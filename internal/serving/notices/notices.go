@@ -13,7 +13,7 @@
 //	from a leader to the coordinator   the reply to Prepare waits (Wrap)
 //	from the coordinator to a leader   Finish waits, and so the keys stay locked (package coordinator). Keys move in this way, too
 //	from a leader to the next one      the transfer of leadership waits (tablet.Config.Publishes). A split keeps the leader
-//	from a leader to the client        the reply to a script or a transaction waits (Wrap), so the client's next PUBLISH comes later
+//	from a leader to the client        the reply waits (Wrap), so the messages of the client's next command come later
 //
 // The worker itself never waits. The order does not hold for a node that is late (package pubsub), nor for the last messages of a leader that fails.
 //

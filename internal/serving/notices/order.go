@@ -73,8 +73,12 @@ func (n *Notices) Undelivered(slots slot.Range) *Batch {
 // Then calls fn when an undelivered batch and all earlier ones are delivered.
 func (b *Batch) Then(fn func(*Batch)) { b.then = append(b.then, fn) }
 
-// Waits reports whether the replies to a write have to wait for the undelivered messages of its tablet.
-func Waits(commands []request.Command) bool {
+// Waits reports whether the replies to a write have to wait for the undelivered messages of its tablet. While keyspace notifications
+// are on, any write may publish.
+func (n *Notices) Waits(commands []request.Command) bool {
+	if n.Notifies() {
+		return true
+	}
 	for i := range commands {
 		if commands[i].Spec == txn.PrepareCommand || commands[i].MayPublish() {
 			return true
