@@ -27,7 +27,8 @@
 //   - Join looks up the member p with p < token < p's successor, queries p, and copies p's successors.
 //   - Stabilize queries the first successor. If it answers, the token takes over its list, shifted by one. If the
 //     successor's predecessor lies in between, the token queries that one too and adopts it if it answers. A dead
-//     successor is dropped and the next one queried. At the end the token notifies its first successor.
+//     successor is dropped and the next one queried. At the end the token notifies its first successor. If it has
+//     heard of a still closer token, its next step begins with that one instead.
 //   - Rectify, on Notify: a closer notifier becomes the predecessor. Otherwise the token pings its predecessor and
 //     replaces it if it is dead.
 //   - A token adopts no pointer to a token that has not answered. Between its own query and the result it answers

@@ -67,7 +67,7 @@ type member struct {
 	due        time.Duration
 	loneRounds int // number of successive rounds in which the list named no other live machine
 
-	offered         Token // a possibly closer successor from another ring, queried in the next stabilization; zero: none
+	offered         Token // a possibly closer successor, with which the next stabilization begins; zero: none
 	outOfSuccessors bool  // this stabilization has already run out of successors once
 
 	op       op
@@ -210,6 +210,7 @@ func (r *Ring) onAnswer(from ident.NodeID, msg *Message) {
 		if !inOrder(m.peer.ID, msg.List) {
 			r.emit(Event{Kind: AlarmDisorder, Token: r.token(m), Peer: m.peer})
 			r.busy(m)
+			m.offered = Token{} // or it would keep m from asking its successor
 			return
 		}
 		switch m.op {
@@ -230,6 +231,7 @@ func (r *Ring) busy(m *member) {
 		r.joinFailed(m, nil)
 		return
 	case fromPredecessor:
+		m.offer(m.peer)
 		r.finishStabilize(m)
 	default:
 		r.endStep(m)

@@ -17,7 +17,19 @@ func (r *Ring) stabilize(m *member) {
 		}
 		return
 	}
-	r.ask(m, fromSuccessor, m.list[0])
+	if !r.askOffered(m) {
+		r.ask(m, fromSuccessor, m.list[0])
+	}
+}
+
+// offer notes a token that may lie between m and its successor, unless a closer one is noted.
+//
+// Departs from the paper, in which each step begins with the successor. Then a token needs two answers in a row that are not Busy to
+// get one place closer. That is rare between far nodes whose tokens all search at once.
+func (m *member) offer(t Token) {
+	if m.offered.IsZero() || Between(m.id, t.ID, m.offered.ID) {
+		m.offered = t
+	}
 }
 
 // stabilizeFromSuccessor handles the successor's state. Its list, shifted by one, becomes m's. If the successor's
@@ -50,6 +62,9 @@ func (r *Ring) stabilizeFromPredecessor(m *member, state *Message) {
 	r.setList(m, m.peer, state.List)
 	m.succEpoch = state.Epoch
 	m.due = min(m.due, r.now+r.cfg.StabilizeEvery/soonDivisor) // report the change along the ring soon
+	if q := state.Pred; !q.IsZero() && q.ID != m.id && Between(m.id, q.ID, m.peer.ID) {
+		m.offer(q)
+	}
 	r.finishStabilize(m)
 }
 
@@ -124,9 +139,10 @@ func (r *Ring) following(m *member) []Token {
 // finishStabilize ends the step and notifies the successor of m, whatever the step's outcome.
 //
 // Departs from the paper: m does not notify a successor whose answer shows that it already knows m. The Notify would
-// have no effect, and an idle ring sends fewer messages.
+// have no effect, and an idle ring sends fewer messages. Nor does m notify while a closer token is offered: that would only keep the
+// successor busy with a ping.
 func (r *Ring) finishStabilize(m *member) {
-	if len(m.list) > 0 {
+	if len(m.list) > 0 && m.offered.IsZero() {
 		r.send(m.list[0].Node, Message{Kind: Notify, To: m.list[0].ID, From: m.id, Epoch: m.epoch})
 	}
 	r.endStabilize(m)
