@@ -22,7 +22,8 @@
 //   - when a process ends: the first failure in five seconds leaves the ring whole
 //   - periodically: Zave's invariant, while her operating assumption holds; the bounds of queues, caches and logs
 //   - at the end: within --replace-after and 100 s, all nodes are in one ring, all tablets in their places, and all requests
-//     succeed. Porcupine accepts every key's history. Replicas are equal byte for byte, and no damage or temporary state remains
+//     succeed. Porcupine accepts every key's history. Replicas are equal byte for byte, and no damage or temporary state remains.
+//     All keys can be written. In a last outage, the status of each node counts the tablets that refuse its clients
 //   - with --transactions: the history across tablets is strictly serializable, and EXEC answers null only after a change
 //   - with --searchers: every result agrees with versions that the indexed keys had during its search, and no snapshot stays open
 //   - with --scanners: SCAN and KEYS find every key that exists throughout, DBSIZE is exact, and a flush leaves no key. WAIT counts only

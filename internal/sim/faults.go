@@ -43,6 +43,7 @@ var networkFaults = []kind{
 	{name: "split", what: "the machines are cut into two parts", least: 50 * ms, most: 12 * sec, weight: 3, do: split},
 	{name: "asymmetric", what: "one direction between two machines, or all traffic from or to one machine, is cut", least: 50 * ms, most: 12 * sec, weight: 3, do: asymmetric},
 	{name: "flap", what: "one machine is cut off and reconnected again and again", least: sec, most: 15 * sec, weight: 2, do: flap},
+	{name: "names", what: "the name servers are silent, and all connections break", least: 2 * sec, most: 20 * sec, weight: 2, named: true, do: silentNames},
 	{name: "apart", what: "two parts for longer than the grace period: two rings form, and have to merge", least: 22 * sec, most: 60 * sec, weight: 1, do: split},
 }
 
@@ -74,6 +75,21 @@ func delay(r *run, f Fault) {
 			}
 		}
 	})
+}
+
+// silentNames leaves each process only the addresses that it has used before, like package peer. So a new process has to wait until
+// others dial it.
+func silentNames(r *run, f Fault) {
+	n := &r.w.network
+	r.begin(f, "the name servers are silent, and all connections break")
+	r.w.ring.disturbed()
+	n.silentNames++
+	r.finally(f.For, func() { n.silentNames-- })
+	for _, a := range r.w.machines {
+		for _, b := range r.w.machines[:a.index] {
+			r.w.Disconnect(a, b)
+		}
+	}
 }
 
 func split(r *run, f Fault) {

@@ -340,7 +340,7 @@ func (m *Machine) startAs(boot uint64) {
 		w.ring.disturbed() // the others will take the new process for dead
 	}
 	w.logf("%s starts (boot %d, node %s)", m.Name(), m.dir.starts, m.dir.id.Short())
-	p := &Process{m: m, w: w, core: c}
+	p := &Process{m: m, w: w, core: c, resolved: map[string]bool{}}
 	p.driver = driver.New(c, effects{p})
 	m.proc = p
 	w.watch.began(p)

@@ -23,6 +23,8 @@ type network struct {
 	loss, twice, swap float64
 	slow              time.Duration // largest additional delay of a frame
 	slowTo            map[direction]time.Duration
+	// silentNames counts the faults during which no name can be looked up.
+	silentNames int
 
 	chances map[direction]*linkChance
 
@@ -102,6 +104,7 @@ func (n *network) dial(p *Process) {
 				n.w.after(closeAfter, func() { n.closeLink(l, 0, 0) })
 			}
 		case l != nil || o.proc == nil || o.proc.paused:
+		case n.silentNames > 0 && !p.resolved[o.addrs.Peer]:
 		default:
 			wanted := p.core.Joined() != nil && slices.Contains(p.m.seeds, o)
 			if reg != nil && !wanted {
@@ -147,6 +150,9 @@ func (n *network) handshake(a, b *Process) {
 	a, b = l.ends[0], l.ends[1]
 	n.w.note('C', a.m.index, b.m.index, nil)
 	up := func(me, other *Process) {
+		if n.silentNames == 0 {
+			me.resolved[other.m.addrs.Peer] = true
+		}
 		id, process, in, wall := other.m.dir.id, other.core.Membership().Process(), !other.core.Membership().Cluster().IsZero(), other.m.now().Wall
 		me.publishing(func(h *pubsub.Hub) { h.Connected(id) })
 		me.post(func() { me.core.Membership().PeerUp(id, process, wall, in) })
@@ -315,7 +321,7 @@ func (n *network) uncut(from, to *Machine) {
 
 // troubled reports whether the network may make a running node look dead.
 func (n *network) troubled() bool {
-	if n.loss > 0 || n.slow > 0 || n.swap > 0 {
+	if n.loss > 0 || n.slow > 0 || n.swap > 0 || n.silentNames > 0 {
 		return true
 	}
 	for _, c := range n.cuts { // in any order

@@ -33,6 +33,7 @@ type Process struct {
 	keyCounts allkeys.Recent
 	hosts     []*host // of the running commands on many tablets
 
+	resolved   map[string]bool // the peer addresses that the process has looked up
 	keepalives keepalives
 	busy       bool // has had an event since its last tick
 

@@ -197,6 +197,9 @@ func Run(ctx context.Context, opts Options) (*Result, error) {
 	if err == nil && !r.broken() {
 		r.writeAll()
 	}
+	if err == nil && !r.broken() {
+		r.checkStatus()
+	}
 	res := r.result(plan, settled)
 	return res, err
 }

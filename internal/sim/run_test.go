@@ -37,9 +37,10 @@ func newRun(t *testing.T, opts Options) *Result {
 // Whole clusters survive the faults of their seeds. When this test fails, a user loses an acknowledged write, reads an
 // overwritten value, or waits forever for a reply; `quordsim world --seed N` shows the details.
 func TestWorlds(t *testing.T) {
+	const faults = "swarm,low,names"
 	ringChecks, scripts, supplied, divided := 0, 0, 0, 0
 	for i := range uint64(short.Choose(*seeds, 1)) {
-		opts := Options{Config: Config{Seed: *firstSeed + i, Quiet: true}, Mix: newMix(t, "swarm"), Length: time.Duration(short.Choose(*minutes, 0.3) * float64(time.Minute))}
+		opts := Options{Config: Config{Seed: *firstSeed + i, Quiet: true}, Mix: newMix(t, faults), Length: time.Duration(short.Choose(*minutes, 0.3) * float64(time.Minute))}
 		opts.Nodes = 3 + int(i)%3
 		flags := ""
 		switch i % 5 {
@@ -65,7 +66,8 @@ func TestWorlds(t *testing.T) {
 		t.Run(fmt.Sprintf("seed %d with %d nodes%s", opts.Seed, opts.Nodes, flags), func(t *testing.T) {
 			res := newRun(t, opts)
 			for _, v := range res.Violations {
-				t.Errorf("%v\nfaults: %v\nsee it with: quordsim world --seed %d --nodes %d --minutes %v --transactions 0%s", v, res.Faults, opts.Seed, opts.Nodes, opts.Length.Minutes(), flags)
+				t.Errorf("%v\nfaults: %v\nsee it with: quordsim world --seed %d --nodes %d --minutes %v --faults %s --transactions 0%s",
+					v, res.Faults, opts.Seed, opts.Nodes, opts.Length.Minutes(), faults, flags)
 			}
 			ringChecks += res.RingChecks
 			scripts, supplied, divided = scripts+res.Pipelines.Scripts, supplied+res.Pipelines.Supplied, divided+res.Pipelines.Divided
@@ -185,17 +187,17 @@ func TestWantedCopies(t *testing.T) {
 	}
 }
 
-// Nearly full disks cost some writes, and none that was acknowledged. Afterwards all keys can be written.
-func TestLowDisks(t *testing.T) {
+// Nearly full disks and silent name servers cost some writes, and none that was acknowledged. Afterwards all keys can be written.
+func TestLowDisksAndSilentNames(t *testing.T) {
 	opts := Options{
 		Config: Config{Seed: 9200, Quiet: true}, Nodes: 3, Length: short.Choose(2*time.Minute, 20*time.Second),
-		Mix: newMix(t, "low,low,low,kill,power,join,pause"),
+		Mix: newMix(t, "low,low,low,names,names,kill,power,join,pause"),
 	}
 	res := newRun(t, opts)
 	for _, v := range res.Violations {
 		t.Errorf("%v\nfaults: %v", v, res.Faults)
 	}
-	if res.Faults["low"] == 0 {
-		t.Error("no disk was low")
+	if res.Faults["low"] == 0 || res.Faults["names"] == 0 {
+		t.Errorf("no disk was low, or no name server silent: %v", res.Faults)
 	}
 }
