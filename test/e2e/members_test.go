@@ -1,6 +1,9 @@
 package e2e
 
 import (
+	"errors"
+	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -92,4 +95,48 @@ func TestReplace(t *testing.T) {
 	for _, n := range c.Running() {
 		stored(ctx, t, n, "k", 500)
 	}
+}
+
+// One of three nodes is dead, and a new one joins. The survivors keep all their replicas, and the new node is not ready before the
+// dead one is replaced. Otherwise a script would stop the next node while the data has only two copies.
+func TestJoinBesideADeadNode(t *testing.T) {
+	t.Parallel()
+	const tablets = 32
+	c := newCluster(t, cluster.Config{Nodes: 3, Tablets: tablets})
+	ctx := within(t, 4*time.Minute, "joining beside a dead node")
+	survivors := c.Nodes[:2]
+	store(ctx, t, survivors[0], "k", 500)
+	must(t, c.Nodes[2].Kill())
+	fresh, err := c.Grow()
+	must(t, err)
+	must(t, c.WaitJoined(ctx, fresh))
+	awaitRing(t, c, fresh, func(r admin.Ring) error {
+		if !slices.ContainsFunc(r.Nodes, func(n admin.Node) bool { return n.Addr == fresh.Addr && n.Holds > 0 }) {
+			return errors.New("the new node holds no replica")
+		}
+		return nil
+	})
+	for end := time.Now().Add(5 * time.Second); time.Now().Before(end); { // a removal would follow its copy within a second
+		ring, err := c.Ring(ctx, fresh)
+		must(t, err)
+		for _, n := range ring.Nodes {
+			if (n.Addr == survivors[0].Addr || n.Addr == survivors[1].Addr) && n.State == "up" && n.Holds != tablets {
+				t.Fatalf("the survivor at %s holds %d of %d replicas", n.Addr, n.Holds, tablets)
+			}
+		}
+		if _, code, err := fresh.HTTP(ctx, "/readyz"); err != nil || code == http.StatusOK {
+			t.Fatalf("/readyz of the new node answers %d, %v", code, err)
+		}
+		store(ctx, t, fresh, "meanwhile", 100)
+	}
+
+	verb(t, c, fresh, 0, "set", "replace-after", "3s")
+	must(t, fresh.WaitReady(ctx))
+	_, err = c.WaitStatus(ctx, fresh, func(s admin.Status) bool {
+		return s.Tablets.UnderReplicated+s.Tablets.Moving+s.Tablets.Unavailable == 0
+	})
+	must(t, err)
+	must(t, survivors[0].Kill())
+	stored(ctx, t, fresh, "k", 500)
+	stored(ctx, t, fresh, "meanwhile", 100)
 }
