@@ -162,14 +162,19 @@ race: race-live race-calm race-long ## unit tests of the packages with goroutine
 race-live:
 	CGO_ENABLED=1 $(GOTEST) -race -timeout 15m -p 1 $(filter-out $(CALM),$(CONCURRENT))
 
-# These take a minute each under the race detector. `make check` runs them without it, and `make soak` with it.
+# These are slow under the race detector. `make check` runs them without it, and `make soak` with it.
 LONG_RACES := TestKeysThatAreReadStay|TestSpaceReturns|TestTheNextOpenMendsADamagedTable|TestDamagedTableCanBeWrittenOver
 LONG_RACES := $(LONG_RACES)|TestLongReadsRunInTheBackground|TestPowerCutDuringReplay|TestPowerCutDuringAnIngestion
-LONG_RACES := $(LONG_RACES)|TestBothLookupsFindTheSame|TestUnreadableEndOfATable
+LONG_RACES := $(LONG_RACES)|TestBothLookupsFindTheSame|TestUnreadableEndOfATable|TestTablesWithADamagedEnd
+LONG_RACES := $(LONG_RACES)|TestALowDiskFreesOverwrittenValues|TestALowDiskFreesATruncatedLog|TestDeletedCollectionsLeaveLittleGarbage
+# These read beside writes, so `make check` runs their short form with it.
+SHORT_RACES := TestStore|TestFetchesLeaveNoOldValue
+LONG_RACES := $(LONG_RACES)|$(SHORT_RACES)
 
 race-calm:
 	CGO_ENABLED=1 $(GOTEST) -race -timeout 30m -run 'Read|Lease' -skip '^($(LONG_RACES))$$' ./internal/core
 	CGO_ENABLED=1 $(GOTEST) -race -timeout 30m -skip '^($(LONG_RACES))$$' $(CALM)
+	CGO_ENABLED=1 $(GOTEST) -race -timeout 30m -short -run '^($(SHORT_RACES))$$' $(CALM)
 
 race-long:
 	CGO_ENABLED=1 $(GOTEST) -race -timeout 30m -run '^($(LONG_RACES))$$' ./internal/core $(CALM)
