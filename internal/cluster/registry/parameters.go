@@ -32,7 +32,14 @@ func (r *Registry) Role() role.Role { return admin.RoleIn(r.parameters) }
 
 // RecordAttempt returns the command that follows the beginning of an attempt in all tablets, or a change of their role. r is 0 for an attempt.
 func RecordAttempt(attempt uint32, r role.Role) Command {
-	values := map[string]string{LatestAttempt: strconv.FormatUint(uint64(attempt), 10)}
+	c := RecordRole(r)
+	c.SetParameters.Values[LatestAttempt] = strconv.FormatUint(uint64(attempt), 10)
+	return c
+}
+
+// RecordRole returns the command that raises Role. It changes nothing if r is 0.
+func RecordRole(r role.Role) Command {
+	values := map[string]string{}
 	if r != 0 {
 		values[admin.RoleParameter] = strconv.FormatInt(int64(r), 10)
 	}

@@ -143,10 +143,10 @@ func Make(dirs []Directory, system uint32, cluster ident.ClusterID) (*Plan, erro
 	if err != nil {
 		return nil, err
 	}
-	p.shareRole(newest)
 	if p.Registry, err = newest.Recover(cluster, slots, survivors, p.Time); err != nil {
 		return p, err
 	}
+	p.shareRole()
 	// No node may begin with an older layout than a tablet has: it would take writes in places that their keys have left. A registry
 	// from before format 3 refuses, and package mover repeats the command after the raise.
 	for i := range p.Tablets {
@@ -157,11 +157,15 @@ func Make(dirs []Directory, system uint32, cluster ident.ClusterID) (*Plan, erro
 	return p, nil
 }
 
-// shareRole gives all tablets the highest role among them and the registry. Otherwise clients could write to a lost or lagging tablet of a standby.
-func (p *Plan) shareRole(r *registry.Registry) {
+// shareRole gives all tablets and the registry the highest role among them. Otherwise clients could write to a lost or lagging tablet of
+// a standby, and tablets would reject the hints of nodes that know an earlier role.
+func (p *Plan) shareRole() {
 	highest := slices.MaxFunc(p.Tablets, func(a, b Tablet) int { return cmp.Compare(a.Copy.Role, b.Copy.Role) }).Copy.Role
+	if highest > p.Registry.Role() {
+		p.Registry.Apply(registry.RecordRole(highest), p.Time)
+	}
 	for i := range p.Tablets {
-		p.Tablets[i].Restart.Role = max(highest, r.Role())
+		p.Tablets[i].Restart.Role = max(highest, p.Registry.Role())
 	}
 }
 

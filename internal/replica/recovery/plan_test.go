@@ -255,6 +255,9 @@ func TestAllTabletsGetTheHighestRole(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if r := p.Registry.Role(); r != 3 {
+		t.Errorf("the registry has the role %d, so the tablets would reject all hints", r)
+	}
 	for _, x := range p.Tablets {
 		store, w := memstore.New(), x.Restart.CreateEmpty(1)
 		if x.Loss != AllData {
