@@ -64,7 +64,9 @@ func TestAStandbyIsARole(t *testing.T) {
 	spare.wantAt(ctx, t, "a", "2")
 	refusesWrites()
 	replaced := f
+	must(t, replaced.Process.Signal(syscall.SIGSTOP)) // otherwise it might copy a later moment than the new one has found
 	f = spare.startFollower(ctx, t, source, "--keyspaces", "--users")
+	must(t, replaced.Process.Signal(syscall.SIGCONT))
 	replaced.await(ctx, "only one follower may run", 1)
 
 	source.do(ctx, t, "SET a 3")

@@ -47,6 +47,12 @@ func (s *Standby) IsRole() bool { return s != nil && s.Period > 0 }
 // Latest returns the latest moment of which the cluster may have changes, in milliseconds since 1970.
 func (s *Standby) Latest() int64 { return max(s.TimeMillis, s.CopyingMillis) }
 
+// Forgets reports whether the record lacks a moment that another follower of the same period has stored. If it replaced that one's record,
+// an archive could set the standby back unnoticed.
+func (s *Standby) Forgets(stored *Standby) bool {
+	return s.IsRole() && stored.IsRole() && s.Period == stored.Period && s.StartedMillis != stored.StartedMillis && s.Latest() < stored.Latest()
+}
+
 // Promotion is a message of `quord standby promote` to the follower, or the follower's answer. Each side repeats its message with a higher
 // Beat for as long as it lives, so a message that a crash has left has no effect.
 type Promotion struct {

@@ -108,7 +108,7 @@ func (f *follower) Copy(ctx context.Context, s *archive.State) error {
 }
 
 // errOvertaken ends one of two followers. Otherwise each would supersede the other's attempt, and compare all keys, again and again.
-var errOvertaken = errors.New("another `quord standby` has taken over this cluster: only one follower may run")
+var errOvertaken = errors.New("another `quord standby` has taken over this cluster: only one follower may run. To go on here, stop the other one and its unit")
 
 // prepare precedes the writes of a moment.
 func (f *follower) prepare(ctx context.Context, at time.Time) error {

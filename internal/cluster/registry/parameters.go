@@ -55,6 +55,9 @@ func (r *Registry) setParameters(c *SetParameters) *Error {
 	if admin.RoleIn(next) < r.Role() {
 		next[admin.RoleParameter] = r.parameters[admin.RoleParameter]
 	}
+	if _, set := c.Values[admin.StandbyParameter]; set && admin.BackupsOf(next).Standby.Forgets(admin.BackupsOf(r.parameters).Standby) {
+		return refuse(ErrInvalid, "another follower has copied a later moment meanwhile: only one follower may run")
+	}
 	if r.parameters[HistoryParameter] == "" {
 		next = r.withNewHistory(next, r.revision+1)
 	}

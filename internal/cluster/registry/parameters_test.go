@@ -41,3 +41,23 @@ func TestParametersStay(t *testing.T) {
 		t.Errorf("%d parameters: %v", len(many), err)
 	}
 }
+
+// A follower reads the record of the standby before it stores its own. The moment that another one has copied meanwhile must not get lost.
+func TestNoFollowerForgetsTheMomentOfAnother(t *testing.T) {
+	r := new(Registry)
+	for _, step := range []struct {
+		record string
+		taken  bool
+	}{
+		{`{"period":1,"started_ms":1,"time_ms":5,"copying_ms":7}`, true},
+		{`{"period":1,"started_ms":2,"time_ms":5}`, false},
+		{`{"period":1,"started_ms":2,"time_ms":5,"copying_ms":7}`, true},
+		{`{"period":1,"started_ms":2,"time_ms":3}`, true}, // --force
+		{`{"period":2,"started_ms":3}`, true},
+		{"", true},
+	} {
+		if refusal := r.setParameters(&SetParameters{Values: map[string]string{"backup-standby": step.record}}); (refusal == nil) != step.taken {
+			t.Errorf("%s: the refusal is %v", step.record, refusal)
+		}
+	}
+}
