@@ -9,15 +9,12 @@ import (
 	"github.com/quorddb/quord/internal/base/slot"
 )
 
-// statusPatience is the time that the nodes get to notice an outage, to elect leaders and to report them.
-const statusPatience = 5 * time.Second
-
 // checkStatus ends a run with an outage: some of the nodes are killed or cut off. Then the status of each running node must count the
 // tablets that refuse its clients. The outage comes last, because MisleadingStatus is not valid in a storm of faults.
 func (r *run) checkStatus() {
 	w := r.w
 	chance, nodes := w.generator("last outage"), w.Running()
-	w.Run(between(chance, 0, statusPatience)) // in some runs, the tablets become quiescent
+	w.Run(between(chance, 0, 5*time.Second)) // in some runs, the tablets become quiescent
 	chance.Shuffle(len(nodes), func(a, b int) { nodes[a], nodes[b] = nodes[b], nodes[a] })
 	away, killed := nodes[:chance.IntN(len(nodes))], chance.IntN(2) == 0
 	for _, m := range away {
@@ -30,7 +27,7 @@ func (r *run) checkStatus() {
 	if !killed {
 		w.Split(away...)
 	}
-	w.Run(statusPatience)
+	w.Run(w.cfg.RequestTimeout) // the nodes notice the outage, elect leaders and report them; far nodes get longer
 	if why := w.MisleadingStatus(); why != "" && !r.broken() {
 		w.violate("in the last outage: %s", why)
 	}
