@@ -1,6 +1,7 @@
 package ring
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -53,4 +54,26 @@ func (w *world) ordered(members int) bool {
 		}
 	}
 	return len(all) == members
+}
+
+// A token notifies its successor also if the closer token that it asks answers with a list that is out of order.
+func TestADisorderedAnswerDoesNotSilenceAToken(t *testing.T) {
+	w := newWorld(t, LAN(), 1)
+	w.ring(10, 20, 30, 40)
+	asker, successor := w.rings[nodeID(10)].members[0], nodeID(30)
+	asker.list = asker.list[1:]
+	disordered, notified := 0, 0
+	w.trace = func(from, to ident.NodeID, m *Message) {
+		switch {
+		case from == nodeID(20) && to == nodeID(10) && m.Kind == State:
+			slices.Reverse(m.List)
+			disordered++
+		case from == nodeID(10) && to == successor && m.Kind == Notify:
+			notified++
+		}
+	}
+	w.run(10 * w.cfg.StabilizeEvery)
+	if disordered == 0 || notified == 0 {
+		t.Errorf("%d answers were out of order, and the successor was notified %d times", disordered, notified)
+	}
 }

@@ -201,6 +201,9 @@ func (r *Ring) onAnswer(from ident.NodeID, msg *Message) {
 	case Gone:
 		r.died(m)
 	case Busy:
+		if m.op == fromPredecessor {
+			m.offer(m.peer)
+		}
 		r.busy(m)
 	case Pong:
 		if m.op == rectifying {
@@ -209,8 +212,8 @@ func (r *Ring) onAnswer(from ident.NodeID, msg *Message) {
 	case State:
 		if !inOrder(m.peer.ID, msg.List) {
 			r.emit(Event{Kind: AlarmDisorder, Token: r.token(m), Peer: m.peer})
+			m.offered = Token{} // or it would keep m from asking and notifying its successor
 			r.busy(m)
-			m.offered = Token{} // or it would keep m from asking its successor
 			return
 		}
 		switch m.op {
@@ -231,7 +234,6 @@ func (r *Ring) busy(m *member) {
 		r.joinFailed(m, nil)
 		return
 	case fromPredecessor:
-		m.offer(m.peer)
 		r.finishStabilize(m)
 	default:
 		r.endStep(m)
