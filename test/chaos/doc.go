@@ -7,7 +7,7 @@
 // of faults in random order, and repeats this until the time is over. Now and then, two faults run at once.
 //
 // The clients are those of package workload: histories of registers and counters, which porcupine checks key by key;
-// counters with a known sum; a ledger of keys that are written once; keys that one MSET writes together; and probes
+// counters with a known sum; a ledger of keys that are written once; keys that one MSET writes together; queues; and probes
 // that write a few keys all the time, to measure how long a key is unavailable. With --hostile, more clients never read
 // their replies, stop in the middle of commands, or send nothing. A round with an odd seed keeps history, and one client
 // replays QUORD.CHANGES (feed.go). With --upgrade, a round begins on the last release (upgrade.go).
@@ -17,6 +17,7 @@
 //   - a history that is not linearizable, or that cannot be checked in time;
 //   - an acknowledged write that is missing at the end, at any of the nodes that are asked;
 //   - two replicas of a tablet with different bytes, although they have applied the same entries;
+//   - a job that comes out of its queue twice, or never;
 //   - a client that reads one key after an MSET, and then another key from before it;
 //   - a replay of the changes that differs from the keys at the end, or a GAP before any wrong clock or full disk;
 //   - a backup with a key twice, or without an earlier key of the counters or the ledger;

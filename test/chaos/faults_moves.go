@@ -11,7 +11,7 @@ import (
 	"github.com/quorddb/quord/test/workload"
 )
 
-// movedPrefixes are those of the history, the ledger, the counters and the transactions.
+// movedPrefixes are those of the history, the ledger, the counters with the queues, and the transactions.
 var movedPrefixes = []string{"h:", "l:", "c:", "t"}
 
 // movePause is the longest time for which moved keys stay together.

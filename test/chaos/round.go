@@ -46,6 +46,7 @@ type round struct {
 	calm    *workload.Nodes // nodes that the probes use: members without a fault
 	batches *workload.Batches
 	across  *workload.Transactions
+	queues  *workload.Queues
 	carts   *workload.Carts
 	probes  *workload.Probes
 	report  *report
@@ -226,6 +227,8 @@ const (
 	sumClients     = 2
 	batchReaders   = 2
 	batchPause     = 100 * time.Millisecond
+	queueClients   = 3
+	queuePause     = 30 * time.Millisecond
 	acrossClients  = 4
 	acrossPause    = 30 * time.Millisecond
 	probeKeys      = 24
@@ -250,6 +253,8 @@ func (r *round) runLoad(ctx context.Context, rng *rand.Rand, kinds []*fault, len
 	r.batches.Pause = batchPause
 	r.across = workload.NewTransactions(r.all, "t")
 	r.across.Pause = acrossPause
+	r.queues = workload.NewQueues(r.all, "c:queue", 2) // they move with the counters
+	r.queues.Pause = queuePause
 	var err, missed error
 	if r.carts, err = r.newCarts(ctx); err != nil {
 		return err
@@ -277,6 +282,7 @@ func (r *round) runLoad(ctx context.Context, rng *rand.Rand, kinds []*fault, len
 	wg.Go(func() { _ = sums.Run(using, sumClients) })        // the errors are checked by Verify
 	wg.Go(func() { _ = r.batches.Run(using, batchReaders) }) // the errors are checked at the end
 	wg.Go(func() { r.across.Run(using, acrossClients) })
+	wg.Go(func() { r.queues.Run(using, queueClients) })
 	wg.Go(func() { r.carts.Run(using, cartClients) })
 	wg.Go(func() { r.probes.Run(using) })
 	wg.Go(func() { missed = r.scan(using, scans) })
@@ -451,12 +457,12 @@ func (r *round) judge(ctx context.Context, history *workload.History, ledger *wo
 	members := slices.Clone(r.members)
 	r.mu.Unlock()
 	for _, n := range members[:min(2, len(members))] {
-		errs = append(errs, ledger.Verify(within, n.Addr), sums.Verify(within, n.Addr))
+		errs = append(errs, ledger.Verify(within, n.Addr), sums.Verify(within, n.Addr), r.queues.Verify(within, n.Addr))
 	}
 	errs = append(errs, history.Wrong(), history.Check(judgeWithin, filepath.Join(r.cluster.Dir, "history.html")))
 	r.report.count(history, ledger, sums, r.net.Stats())
-	r.say("judged: %s; %d keys of the ledger; %s; %d reads of keys that are written together; %s", history.Summary(), ledger.Count(), sums.Tally(),
-		r.batches.Reads(), r.across)
+	r.say("judged: %s; %d keys of the ledger; %s; %d reads of keys that are written together; %s; %s", history.Summary(), ledger.Count(), sums.Tally(),
+		r.batches.Reads(), r.across, r.queues)
 	return errors.Join(errs...)
 }
 

@@ -3,6 +3,7 @@
 //
 //   - Files stores real files, records the acknowledged ones, and compares them byte for byte;
 //   - Counters increments counters through random nodes: no increment is lost or counted twice, and no read is stale;
+//   - Queues pushes and pops jobs in pipelines: none is lost or taken twice;
 //   - History records operations on registers and counters, and porcupine checks that they are linearizable;
 //   - Transactions uses keys of several tablets together, and checks that the operations are strictly serializable.
 //
