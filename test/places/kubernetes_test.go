@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 )
 
 type kubernetes struct{}
@@ -108,6 +109,16 @@ func (c *chart) follow(t *testing.T, source string) {
 	c.set(t, "standby.secret=storage,standby.source="+source)
 }
 
+// restartFollower replaces the pod, because Kubernetes may have restarted its container before the keys were written.
+func (c *chart) restartFollower(t *testing.T) {
+	follower := "--selector app.kubernetes.io/name=quord-standby,app.kubernetes.io/instance=" + c.name
+	sh(t, "kubectl delete pod %s", follower)
+	await(t, "kubectl logs --tail=-1 %s | grep %s", follower, quote(refusal))
+}
+
+// uninstallWithin covers the 30 s for which DNS remembers the Service of the pods, and the 30 s in which a node stops.
+const uninstallWithin = 90 * time.Second
+
 // remove first takes one of several nodes away, so that no other one is expendable. A deleted pod must then stay until the uninstallation.
 func (c *chart) remove(t *testing.T) {
 	if c.nodes > 1 {
@@ -115,5 +126,10 @@ func (c *chart) remove(t *testing.T) {
 		await(t, "kubectl exec %s-0 -- quord status | grep 'not healthy'", c.name)
 		sh(t, "kubectl delete pod %s-1 --wait=false; sleep 15; kubectl exec %[1]s-1 -- quord probe servingz", c.name)
 	}
+	began := time.Now()
 	sh(t, "helm uninstall %s", c.name)
+	await(t, `pods=$(kubectl get pods --no-headers --selector app.kubernetes.io/instance=%s); echo "$pods"; test -z "$pods"`, c.name)
+	if took := time.Since(began); took > uninstallWithin {
+		t.Errorf("the pods are gone %.0fs after helm uninstall, want at most %.0fs", took.Seconds(), uninstallWithin.Seconds())
+	}
 }

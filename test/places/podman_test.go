@@ -70,6 +70,13 @@ func (c container) follow(t *testing.T, source string) {
 		c.name, storageFlags(), current.image(), source)
 }
 
+// restartFollower then removes the container, which podman would restart without a pause.
+func (c container) restartFollower(t *testing.T) {
+	sh(t, "podman wait %s-follower; podman start %[1]s-follower", c.name)
+	await(t, "podman logs %s-follower 2>&1 | grep %s", c.name, quote(refusal))
+	await(t, "podman rm --force --ignore %s-follower", c.name)
+}
+
 func (c container) remove(t *testing.T) { sh(t, "podman rm --force --depend %s", c.name) }
 
 // composedCluster is a copy of deploy/compose.yaml, to which the operator adds services.

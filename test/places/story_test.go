@@ -66,8 +66,13 @@ type singleCluster interface {
 	url() string
 	// follow makes the cluster a standby, by a follower that the place supervises.
 	follow(t *testing.T, source string)
+	// restartFollower starts the follower again after the promotion, and returns when its log has the refusal.
+	restartFollower(t *testing.T)
 	remove(t *testing.T)
 }
+
+// refusal is what a follower says about a cluster that is no standby any more.
+const refusal = "this cluster was promoted"
 
 var places = map[string]func(*testing.T) place{"systemd": newMachines, "podman": newPodman, "kubernetes": newKubernetes}
 
@@ -229,6 +234,9 @@ func (s *story) upgrade(t *testing.T) {
 	sh(t, "%s set format %d", s.quord(), upgrade.NewestFormat)
 	s.awaitStatus(t, func(status admin.Status) bool { return status.Upgrade.NextStep == "" })
 	s.settle(t, 3)
+	// All nodes must start from what both releases have written.
+	killAndAwaitRestart(t, "serve", 3)
+	s.settle(t, 3)
 }
 
 func (s *story) grow(t *testing.T) {
@@ -308,8 +316,29 @@ func (s *story) standby(t *testing.T) {
 	time.Sleep(2 * time.Second) // as the manual says
 	t.Log(sh(t, "%s standby promote --addr %s", operator, standby.url()))
 	s.load.verify(t, standby.url())
-	must(t, client.Set(t.Context(), "promoted", "v", 0).Err())
+	s.followAgain(t, standby)
 	standby.remove(t)
+}
+
+// followAgain lets the two clusters differ after the promotion. A follower that starts again must then change no key.
+func (s *story) followAgain(t *testing.T, promoted singleCluster) {
+	source, client := workload.NewClient(s.main.urls()[0], 1), workload.NewClient(promoted.url(), 1)
+	defer source.Close()
+	defer client.Close()
+	must(t, client.MSet(t.Context(), "surplus", "own", "contested", "own").Err())
+	must(t, source.MSet(t.Context(), "contested", "copied", "late", "copied").Err())
+	time.Sleep(2 * time.Second) // until the archive has them
+	before := counts(t, promoted.url())
+	promoted.restartFollower(t)
+	values, err := client.MGet(t.Context(), "surplus", "contested", "late").Result()
+	must(t, err)
+	if got, want := fmt.Sprint(values), "[own own <nil>]"; got != want {
+		t.Errorf("after the restart of the follower, the keys are %s, want %s", got, want)
+	}
+	if after := counts(t, promoted.url()); after != before {
+		t.Errorf("the restart of the follower has changed the counters from %v to %v", before, after)
+	}
+	must(t, client.Set(t.Context(), "writable", "v", 0).Err())
 }
 
 // remove also checks the counters for the last time.

@@ -91,6 +91,13 @@ func (m *machine) follow(t *testing.T, source string) {
 	m.sh(t, "systemctl enable --now quord-standby.service")
 }
 
+// restartFollower then disables the unit, as the manual says. The unit may count as failed if that interrupts one of its attempts.
+func (m *machine) restartFollower(t *testing.T) {
+	m.sh(t, "systemctl restart quord-standby.service")
+	await(t, "%s", m.command("journalctl | grep "+quote(refusal)))
+	m.sh(t, "systemctl disable --now quord-standby.service; systemctl reset-failed quord-standby.service || true")
+}
+
 // remove also checks that no unit has failed, and that the data stays.
 func (m *machine) remove(t *testing.T) {
 	if failed := m.sh(t, "systemctl list-units --failed --no-legend quord\\*"); failed != "" {
@@ -173,13 +180,19 @@ func (c *packagedCluster) awaitReady(t *testing.T) {
 	}
 }
 
+// upgrade also checks that an edited backup.env stays as it is, and that the daily backup works with it before the nodes restart.
 func (c *packagedCluster) upgrade(t *testing.T) {
 	c.release = current
-	c.nodes[2].appendTo(t, "/etc/quord/backup.env", "BACKUP_KEEP=3")
+	edited := c.nodes[2]
+	edited.sh(t, `sed -i "s/^BACKUP_ADDR=.*/BACKUP_ADDR=%s:6379/; s/^BACKUP_KEEP=.*/BACKUP_KEEP=3/" /etc/quord/backup.env`, edited.ip)
+	before := edited.sh(t, "cat /etc/quord/backup.env")
 	for _, m := range c.nodes {
 		m.installPackage(t, current)
 	}
-	c.nodes[2].sh(t, "grep BACKUP_KEEP=3 /etc/quord/backup.env")
+	if after := edited.sh(t, "cat /etc/quord/backup.env"); after != before || !strings.Contains(after, "BACKUP_KEEP=3") {
+		t.Fatalf("backup.env was\n%s\nand is after the upgrade\n%s", before, after)
+	}
+	edited.sh(t, "systemctl start quord-backup.service; quord verify-backup /var/backups/quord")
 	for _, m := range c.nodes {
 		m.probe(t, "expendable")
 		m.sh(t, "systemctl restart quord")
