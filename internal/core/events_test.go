@@ -115,6 +115,28 @@ func TestAWriteRepliesAfterItsEvents(t *testing.T) {
 	}
 }
 
+// The replicas of a write are counted when it is applied, whatever happens while its reply waits for the events.
+func TestLateEventsDoNotUndoTheCountOfReplicas(t *testing.T) {
+	for seed := range uint64(6) {
+		w := newRing(t, 962+seed, 3)
+		w.PublishLag, w.OnPublish = 3*time.Second, func(pubsub.Message) {}
+		w.change(w.nodes[0], registry.Command{SetParameters: &registry.SetParameters{Values: map[string]string{"notify-keyspace-events": "K$"}}})
+		w.run(time.Second)
+		leader, others := w.nodesOf(0)
+		call := leader.AskCopies(3, []string{"SET", key(0), "v"})
+		w.run(100 * time.Millisecond)
+		if seed%2 == 0 {
+			w.Split(leader)
+		} else {
+			others[0].Kill()
+			leader.Ask("SET", key(0), "w")
+		}
+		if w.until(10*time.Second, "the reply", call.Over); call.Reply() != "+OK\r\n" {
+			t.Errorf("seed %d: a write that all replicas have answers %q", seed, call.Reply())
+		}
+	}
+}
+
 // publishedOnce writes keys of one tablet through all nodes and counts the events. A share of them at least must be published.
 // meanwhile is called before each write.
 func publishedOnce(t *testing.T, w *world, share float64, meanwhile func(i int)) {

@@ -97,11 +97,12 @@ func (c *Core) serveWrite(p *tabletState, r *tablet.Request) request.Outcome {
 // proposeWrite proposes a write that has passed all checks.
 func (c *Core) proposeWrite(p *tabletState, r *tablet.Request, full tablet.Fullness) (o request.Outcome) {
 	g := p.group
-	if r.Copies > 0 {
-		r.Waiter = c.copies.Wrap(&p.held, g, r.Copies, r.Commands, r.Waiter)
-	}
-	r.Waiter = c.waits.NoteAttempt(p.id, r.Commands, r.Waiter)
-	c.awaitDelivery(p, r)
+	r.Waiter = c.awaitDelivery(p, r, func(w tablet.Waiter) tablet.Waiter {
+		if r.Copies > 0 {
+			w = c.copies.Wrap(&p.held, g, r.Copies, r.Commands, w)
+		}
+		return c.waits.NoteAttempt(p.id, r.Commands, w)
+	})
 	c.refreshTime(p)
 	switch {
 	case routeOf(r.Commands) == eval.ToTime:

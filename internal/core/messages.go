@@ -19,11 +19,13 @@ func (c *Core) publishEvents() {
 	}
 }
 
-// awaitDelivery lets the replies to a write wait for the messages of its tablet, if they have to.
-func (c *Core) awaitDelivery(p *tabletState, r *tablet.Request) {
-	if c.Format().Has(format.OrderedMessages) && c.notices.Waits(r.Commands) {
-		r.Waiter, p.mayPublish = c.notices.Wrap(p.group, r.Commands, r.Waiter), true
+// awaitDelivery returns the waiter of a write, wrapped by hold. The replies wait for the messages of the tablet, if they have to.
+func (c *Core) awaitDelivery(p *tabletState, r *tablet.Request, hold func(tablet.Waiter) tablet.Waiter) tablet.Waiter {
+	if !c.Format().Has(format.OrderedMessages) || !c.notices.Waits(r.Commands) {
+		return hold(r.Waiter)
 	}
+	p.mayPublish = true
+	return c.notices.Wrap(p.group, r.Commands, r.Waiter, hold)
 }
 
 // publishes implements tablet.Config.Publishes.

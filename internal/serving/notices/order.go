@@ -22,6 +22,7 @@ type Batch struct {
 	slots     []slot.Range // of the tablets with awaited messages
 	then      []func(*Batch)
 	delivered bool
+	over      bool            // it and all earlier ones are delivered
 	clients   map[topic]int64 // nil until CountSubscribers needs it
 }
 
@@ -54,6 +55,7 @@ func (n *Notices) Delivered(b *Batch) {
 	for len(n.undelivered) > 0 && n.undelivered[0].delivered {
 		first := n.undelivered[0]
 		n.undelivered[0], n.undelivered = nil, n.undelivered[1:]
+		first.over = true
 		for _, fn := range first.then {
 			fn(first)
 		}
@@ -87,37 +89,57 @@ func (n *Notices) Waits(commands []request.Command) bool {
 	return false
 }
 
-// Wrap returns the waiter for such a write to a tablet that g leads. It passes the replies to w after the delivery.
-func (n *Notices) Wrap(g *tablet.Group, commands []request.Command, w tablet.Waiter) tablet.Waiter {
-	waiter := &deliveryWaiter{Waiter: w, notices: n, group: g}
+// Wrap returns the waiter for such a write to a tablet that g leads. It passes the replies to w after the delivery. hold wraps a waiter in
+// those that must hear of the write when it is applied. If they hold the replies back, that overlaps with the delivery.
+func (n *Notices) Wrap(g *tablet.Group, commands []request.Command, w tablet.Waiter, hold func(tablet.Waiter) tablet.Waiter) tablet.Waiter {
+	waiter := &deliveryWaiter{notices: n, group: g, last: afterDelivery{Waiter: w}}
 	if slices.ContainsFunc(commands, func(c request.Command) bool { return c.HasPublish() }) {
-		waiter.commands, _ = request.Clone(commands) // their sender may reuse them when it gives up
+		waiter.last.commands, _ = request.Clone(commands) // their sender may reuse them when it gives up
 	}
+	waiter.Waiter = hold(&waiter.last)
 	return waiter
 }
 
+// deliveryWaiter notes the batch that a write has to wait for.
 type deliveryWaiter struct {
 	tablet.Waiter
-	notices  *Notices
-	group    *tablet.Group
-	commands []request.Command // nil unless a reply counts subscribers
+	notices *Notices
+	group   *tablet.Group
+	last    afterDelivery
 }
 
 // CountLookups implements tablet.LookupCounter.
 func (w *deliveryWaiter) CountLookups(found, missed uint64) {
-	if counter, ok := w.Waiter.(tablet.LookupCounter); ok {
+	if counter, ok := w.last.Waiter.(tablet.LookupCounter); ok {
 		counter.CountLookups(found, missed)
 	}
 }
 
 // Ended implements tablet.Waiter.
 func (w *deliveryWaiter) Ended(o request.Outcome, replies [][]byte) {
-	b := w.notices.Undelivered(w.group.Slots())
-	if b == nil || o != request.Done {
+	w.last.batch = w.notices.Undelivered(w.group.Slots())
+	w.Waiter.Ended(o, replies)
+}
+
+// afterDelivery passes replies on when a batch is delivered.
+type afterDelivery struct {
+	tablet.Waiter
+	batch    *Batch            // may be nil
+	commands []request.Command // nil unless a reply counts subscribers
+}
+
+// Ended implements tablet.Waiter.
+func (w *afterDelivery) Ended(o request.Outcome, replies [][]byte) {
+	if w.batch == nil || o != request.Done {
 		w.Waiter.Ended(o, replies)
 		return
 	}
-	b.Then(func(b *Batch) { w.Waiter.Ended(o, b.CountSubscribers(w.commands, replies)) })
+	end := func(b *Batch) { w.Waiter.Ended(o, b.CountSubscribers(w.commands, replies)) }
+	if w.batch.over {
+		end(w.batch)
+	} else {
+		w.batch.Then(end)
+	}
 }
 
 // CountSubscribers returns replies in which each PUBLISH of a transaction has the number of the clients that its channel's messages in the
