@@ -1,6 +1,7 @@
 package eval
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 
@@ -217,4 +218,16 @@ func (c *Command) Growth() (g Growth) {
 		}
 	})
 	return g
+}
+
+// RepliesWithValue reports whether the reply to a write may be the value that its key has afterwards. A tablet keeps only a reference to
+// such a reply, and forgets the result of the whole entry when the key changes.
+func (c *Command) RepliesWithValue() bool {
+	switch c.Spec.Name {
+	case "getex", "getset":
+		return true
+	case "set":
+		return len(c.Args) > 3 && slices.ContainsFunc(c.Args[3:], func(option []byte) bool { return bytes.EqualFold(option, []byte("get")) })
+	}
+	return false
 }

@@ -1,8 +1,6 @@
 package router
 
 import (
-	"bytes"
-	"slices"
 	"time"
 
 	"github.com/quorddb/quord/internal/redis/eval"
@@ -38,23 +36,11 @@ func mergeable(req *request.Request, size int) bool {
 		c := &req.Commands[i]
 		s := c.Spec
 		if s == nil || s.Blocking != nil || s.Flags&eval.Internal != 0 && s.Flags&eval.Nested == 0 && !s.IsScript() || c.ConcernsAllKeys() ||
-			repliesWithValue(c) {
+			c.RepliesWithValue() {
 			return false
 		}
 	}
 	return true
-}
-
-// repliesWithValue reports whether the reply to a write may be the value that its key has afterwards. A tablet keeps only a reference to
-// such a reply, and forgets the result of the whole entry when the key changes.
-func repliesWithValue(c *request.Command) bool {
-	switch c.Spec.Name {
-	case "getex", "getset":
-		return true
-	case "set":
-		return len(c.Args) > 3 && slices.ContainsFunc(c.Args[3:], func(option []byte) bool { return bytes.EqualFold(option, []byte("get")) })
-	}
-	return false
 }
 
 // sharers returns how many of the first writes form one request, at least one.
