@@ -30,6 +30,7 @@ type ColdKeys struct {
 
 	records    []coldRecord
 	rehearsals []rehearsal
+	parts      int                     // about the number of further parts into which the rehearsals are cut
 	searches   []func(state kv.Reader) // add further records during Fetch
 	key        []byte                  // scratch
 	reads      atomic.Uint64
@@ -75,9 +76,9 @@ func NewColdKeys(store kv.Reader, m Machine, r *ReadContext) *ColdKeys {
 	return &ColdKeys{store: fetcher, data: data, context: ReadContext{Time: r.Time, MaxValue: r.MaxValue, Databases: r.Databases, Format: r.Format}}
 }
 
-// Len returns about the number of records and rehearsals. If it is 0, Fetch does nothing.
+// Len returns about the number of records and of parts of rehearsals. If it is 0, Fetch does nothing.
 func (k *ColdKeys) Len() int {
-	n := len(k.records) + len(k.searches)*searchedKeys
+	n := len(k.records) + min(k.parts, maxColdKeys) + len(k.searches)*searchedKeys
 	for i := range k.rehearsals {
 		n += int(one(k.rehearsals[i].wanted))
 	}
@@ -157,6 +158,9 @@ func (k *ColdKeys) addCommand(c *request.Command, rehearse bool) {
 	})
 	if at != noRehearsal && (wanted || len(k.records) > before) {
 		k.rehearsals = append(k.rehearsals, rehearsal{command: *c, wanted: wanted})
+		if len(c.Args) > 2*partElements && elementWords[c.Spec.Name] > 0 {
+			k.parts += len(c.Args) / (partElements * elementWords[c.Spec.Name])
+		}
 	}
 }
 
