@@ -39,14 +39,7 @@ func TestGrowth(t *testing.T) {
 	join(ctx, t, c)
 	db := client(t, c.Nodes[0])
 	until(ctx, t, func() bool { // each of the three rounds of splits needs half a minute of load
-		must(t, workload.Sleep(ctx, 400*time.Millisecond))
-		_, err := db.Pipelined(ctx, func(p redis.Pipeliner) error {
-			for i := range 5000 {
-				p.Exists(ctx, strconv.Itoa(i))
-			}
-			return nil
-		})
-		must(t, err)
+		must(t, loadToSpread(ctx, db))
 		ring, err = c.Ring(ctx, c.Nodes[0])
 		return err == nil && ring.Tablets >= 8
 	}, func() string { return fmt.Sprintf("five nodes under load have %d tablets", ring.Tablets) })
@@ -148,4 +141,18 @@ func TestLoadSplitsATablet(t *testing.T) {
 		tablets = s.Tablets.Total
 	}
 	stored(ctx, t, c.Nodes[1], "k", 300)
+}
+
+// loadToSpread pauses, and reads many keys. If it is called all the time, that is enough load for splits in favour of further nodes.
+func loadToSpread(ctx context.Context, db *redis.Client) error {
+	if err := workload.Sleep(ctx, 400*time.Millisecond); err != nil {
+		return err
+	}
+	_, err := db.Pipelined(ctx, func(p redis.Pipeliner) error {
+		for i := range 5000 {
+			p.Exists(ctx, strconv.Itoa(i))
+		}
+		return nil
+	})
+	return err
 }

@@ -64,8 +64,22 @@ func TestJobQueuesWhileTheClusterGrows(t *testing.T) {
 		healthy(t, c, first, nodes, 2*time.Minute)
 		work(fmt.Sprintf("on %d nodes", nodes))
 	}
-	// Further nodes would get a part of the data, but for the commands that use several slots. So the cluster moves their keys together.
+	// With enough load, further nodes would get a part of the data, but for the commands that use several slots. So the cluster moves their
+	// keys together.
+	loading, stop := context.WithCancel(ctx)
+	var load sync.WaitGroup
+	db := client(t, first)
+	load.Go(func() {
+		for loading.Err() == nil {
+			if err := loadToSpread(loading, db); err != nil && loading.Err() == nil {
+				t.Error(err)
+			}
+		}
+	})
+	defer load.Wait()
+	defer stop()
 	awaitFamilies(ctx, t, c, families)
+	stop()
 	work("in their families")
 	for {
 		ring, err := c.Ring(ctx, first)
