@@ -50,6 +50,19 @@ func (l *listeners) clientAddr() net.Addr {
 	return l.clients[0].addr
 }
 
+// rescueWarning returns the warning of --rescue. A client on this machine comes from loopback only if it connects to loopback, as a rule.
+func (l *listeners) rescueWarning() string {
+	for _, a := range append([]*boundAddress{l.cluster, l.failover}, l.clients...) {
+		if a == nil {
+			continue
+		}
+		if at, isTCP := a.addr.(*net.TCPAddr); isTCP && (at.IP.IsLoopback() || at.IP.IsUnspecified() || at.IP == nil) {
+			return "--rescue gives all rights to every client on this machine that connects to loopback: set a new password, and start the node without it"
+		}
+	}
+	return "--rescue counts only for clients on loopback, and the node does not listen there: start it with --addr 127.0.0.1:6379, and its usual --peer-addr"
+}
+
 // bound returns the addresses for Redis clients and for HTTP.
 func (l *listeners) bound() (addrs []string) {
 	for _, a := range append([]*boundAddress{l.cluster, l.sentinel, l.failover}, l.clients...) {

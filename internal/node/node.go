@@ -404,7 +404,7 @@ func (n *Node) serve(ctx context.Context, l listeners) error {
 			"clients", clients, "max_clients", n.cfg.MaxClients, "open_files", files)
 	}
 	if n.cfg.Rescue {
-		n.log.Warn("--rescue gives all rights to every client on this machine: set a new password, and start the node without it")
+		n.log.Warn(l.rescueWarning())
 	}
 	s, err := server.New(server.Config{
 		NodeID: n.self.String(), Families: &n.families, Loops: n.loops, Password: n.cfg.Password, Rescue: n.cfg.Rescue, MaxClients: clients, MaxValue: int(n.cfg.MaxValue), Log: n.log, Gate: n.tls.gate,

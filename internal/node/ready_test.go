@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"net/http"
 	"strings"
 	"testing"
@@ -57,4 +58,14 @@ func TestProbesFailUntilTheClientPortListens(t *testing.T) {
 		t.Fatalf("the start was held up: %t, %v", held, err)
 	}
 	await("200 OK")
+}
+
+// An operator who has lost the password must learn why the node still asks for it.
+func TestTheWarningOfRescueFitsTheAddress(t *testing.T) {
+	for ip, rescues := range map[string]bool{"127.0.0.1": true, "::1": true, "0.0.0.0": true, "": true, "192.0.2.1": false} {
+		l := listeners{clients: []*boundAddress{{addr: &net.TCPAddr{IP: net.ParseIP(ip)}}}}
+		if warning := l.rescueWarning(); strings.Contains(warning, "gives all rights") != rescues {
+			t.Errorf("at %q: %s", ip, warning)
+		}
+	}
 }

@@ -24,14 +24,20 @@ const prefix = "quord1-"
 // ErrSyntax is returned by Parse if the text is no token.
 var ErrSyntax = errors.New("want quord1- and 32 hexadecimal digits")
 
+// ErrZero is returned by Parse for the text of the zero value.
+var ErrZero = errors.New("want random digits, not only zeros: `openssl rand -hex 16` makes the 32 after quord1-")
+
 // Parse returns the token with this text. It ignores white space at both ends.
 func Parse(text string) (t Token, err error) {
 	digits, ok := strings.CutPrefix(strings.TrimSpace(text), prefix)
 	if !ok || len(digits) != hex.EncodedLen(Size) {
 		return t, ErrSyntax
 	}
-	if _, err := hex.Decode(t[:], []byte(digits)); err != nil || t.IsZero() {
+	if _, err := hex.Decode(t[:], []byte(digits)); err != nil {
 		return Token{}, ErrSyntax
+	}
+	if t.IsZero() {
+		return t, ErrZero
 	}
 	return t, nil
 }

@@ -2,6 +2,7 @@ package jointoken
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -29,6 +30,9 @@ func TestText(t *testing.T) {
 		if got, err := Parse(bad); err == nil || !got.IsZero() {
 			t.Errorf("%q was accepted", bad)
 		}
+	}
+	if _, err := Parse(Token{}.Text()); !errors.Is(err, ErrZero) {
+		t.Errorf("a token of zeros has the right form, but is refused with: %v", err)
 	}
 }
 
