@@ -247,6 +247,21 @@ func TestRedisDataIsImportedOnce(t *testing.T) {
 	}
 }
 
+// Redis starts after a crash that has cut off its last write, unless it is told not to.
+func TestRedisDataThatIsCutOff(t *testing.T) {
+	f := newFixture(t)
+	const line = redisServer + "--appendonly yes "
+	tail := appendOnlyFile("MULTI", "SET a 2") + "*3\r\n$3\r\nSE"
+	file := appendOnlyFile("SET a 1") + tail
+	f.write("appendonly.aof", file)
+	f.run(line+"--aof-load-truncated no", 1, "is cut off at command 4")
+	f.start(line)
+	f.want("1", "GET a")
+	if log := f.read(f.log); f.read("appendonly.aof") != file || !strings.Contains(log, fmt.Sprintf("transaction at its end (%d bytes) is left out", len(tail))) {
+		t.Errorf("the file of Redis has changed, or the log does not name the loss:\n%s", log)
+	}
+}
+
 // Redis writes only an RDB file by default. Its keys, expiries and functions must all arrive.
 func TestRedisSnapshotIsImported(t *testing.T) {
 	f := newFixture(t)

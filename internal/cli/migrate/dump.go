@@ -25,7 +25,11 @@ func importDump(ctx context.Context, from File, to *Target, p *Progress) (err er
 		return err
 	}
 	p.show("reading " + from.Path)
-	d, err := redisfile.Open(ctx, from.Path)
+	open := redisfile.Open
+	if from.LoadTruncated {
+		open = redisfile.OpenTruncated
+	}
+	d, err := open(ctx, from.Path)
 	if err != nil {
 		return fmt.Errorf("%w\nnothing is imported", err)
 	}
@@ -35,6 +39,13 @@ func importDump(ctx context.Context, from File, to *Target, p *Progress) (err er
 	}
 	if name := strings.TrimSuffix(from.Path, ".gz"); strings.HasSuffix(name, ".base.rdb") || strings.HasSuffix(name, ".base.aof") {
 		fmt.Fprintf(p.log, "warning: %s lacks the changes since the last rewrite of the append-only file; its directory has them\n", from.Path)
+	}
+	if t := d.Tail; t != nil {
+		unfinished := "command"
+		if t.InTransaction {
+			unfinished = "transaction"
+		}
+		fmt.Fprintf(p.log, "%s is cut off: the unfinished %s at its end (%s) is left out, and the file stays as it is\n", t.Path, unfinished, plural(t.Bytes, "byte"))
 	}
 	if len(d.Modules) > 0 {
 		fmt.Fprintf(p.log, "the data of modules that belongs to no key is left out: %s\n", strings.Join(slices.Sorted(maps.Keys(d.Modules)), ", "))

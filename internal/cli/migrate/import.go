@@ -21,6 +21,8 @@ type File struct {
 	Skip        int // the number of lines that an earlier import has stored
 	NoFunctions bool
 	NoIndexes   bool
+	// LoadTruncated accepts an append-only file whose end is cut off.
+	LoadTruncated bool
 }
 
 // Import stores the keys, libraries and indexes of a file. It leaves out keys that have expired since they were written.

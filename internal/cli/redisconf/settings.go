@@ -51,6 +51,8 @@ type Settings struct {
 type Files struct {
 	AppendOnly       bool
 	RDB, AOF, AOFDir string
+	// LoadTruncated accepts an append-only file whose end is cut off.
+	LoadTruncated bool
 }
 
 // loader translates directives into Settings.
@@ -76,7 +78,8 @@ const maxErrors = 20
 func Load(args []string, stdin string, environ []string) (*Settings, error) {
 	l := &loader{
 		Settings: Settings{
-			Protected: true, Parameters: map[string]string{}, Files: Files{RDB: "dump.rdb", AOF: "appendonly.aof", AOFDir: "appendonlydir"},
+			Protected: true, Parameters: map[string]string{},
+			Files: Files{RDB: "dump.rdb", AOF: "appendonly.aof", AOFDir: "appendonlydir", LoadTruncated: true},
 		},
 		reader: reader{dir: cmp.Or(variable(environ, "QUORD_DIR"), "."), hasDir: variable(environ, "QUORD_DIR") != ""},
 		flags:  map[string]string{}, port: "6379", hosts: []string{"*", "-::*"},
@@ -248,6 +251,8 @@ var applied = map[string]func(l *loader, value string) error{
 	"dbfilename":     func(l *loader, v string) error { return setFileName(&l.Files.RDB, v) },
 	"appendfilename": func(l *loader, v string) error { return setFileName(&l.Files.AOF, v) },
 	"appenddirname":  func(l *loader, v string) error { return setFileName(&l.Files.AOFDir, v) },
+
+	"aof-load-truncated": func(l *loader, v string) error { return choose(&l.Files.LoadTruncated, v, yesOrNo) },
 }
 
 var yesOrNo = map[string]bool{"yes": true, "no": false}

@@ -8,5 +8,5 @@
 // server of package scratch, and its keys are the result. A Writer collects its keys in such a server, too, because Redis
 // refuses an RDB file that has a key or an element twice.
 //
-// Memory holds a part of one collection at a time. Only the Writer holds a whole stream.
+// Memory holds a part of one collection at a time, or one transaction. Only the Writer holds a whole stream.
 package redisfile

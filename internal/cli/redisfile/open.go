@@ -42,12 +42,31 @@ type Dump struct {
 	Modules map[string]bool
 	// Indexes has the search indexes.
 	Indexes Indexes
+	// Tail is the end that OpenTruncated has left out, or nil.
+	Tail *Tail
 
 	origin   origin
 	arriving arrivingSlots
 	rdb      string  // the path of the only file with content, if that is an RDB file
 	replay   *replay // otherwise
 }
+
+// Tail is the unfinished end of an append-only file, as a crash or a full disk leaves it.
+type Tail struct {
+	Path  string
+	Bytes int64
+	// InTransaction tells that it begins with MULTI. Otherwise it is a part of one command.
+	InTransaction bool
+
+	command int // the number of the one that is cut off or missing
+}
+
+// Error returns the reason why Open refuses the file.
+func (t *Tail) Error() string {
+	return fmt.Sprintf("the append-only file is cut off at command %d: %s", t.command, repairAdvice)
+}
+
+const repairAdvice = "`redis-check-aof --fix` repairs a copy of the file"
 
 func newDump() *Dump {
 	return &Dump{Databases: map[int]bool{}, Modules: map[string]bool{}, Indexes: newIndexes()}
@@ -75,7 +94,12 @@ func Recognizes(r *bufio.Reader) bool {
 func isManifest(b []byte) bool { return bytes.HasPrefix(b, []byte("file ")) }
 
 // Open checks the files at a path. The caller must close the result.
-func Open(ctx context.Context, path string) (*Dump, error) {
+func Open(ctx context.Context, path string) (*Dump, error) { return open(ctx, path, false) }
+
+// OpenTruncated is like Open, but leaves out the Tail of the last file, as Redis does with aof-load-truncated.
+func OpenTruncated(ctx context.Context, path string) (*Dump, error) { return open(ctx, path, true) }
+
+func open(ctx context.Context, path string, truncated bool) (*Dump, error) {
 	paths, err := parts(path)
 	if err != nil {
 		return nil, err
@@ -102,6 +126,9 @@ func Open(ctx context.Context, path string) (*Dump, error) {
 	}
 	d.replay.origin, d.replay.arriving, d.replay.dump = d.origin, &d.arriving, d
 	err = d.read(paths, d.replay.visitor(ctx), func(commands io.Reader) error { return d.replay.execute(ctx, commands) })
+	if tail := (*Tail)(nil); truncated && errors.As(err, &tail) && tail.Path == paths[len(paths)-1] {
+		d.Tail, err = tail, nil
+	}
 	if err == nil {
 		d.Databases, d.Keys, err = d.replay.count(ctx)
 	}
@@ -144,6 +171,9 @@ func (d *Dump) Close() error {
 func (d *Dump) read(paths []string, v Visitor, execute func(commands io.Reader) error) error {
 	for i, path := range paths {
 		if err := d.readFile(path, i == 0, v, execute); err != nil {
+			if tail := (*Tail)(nil); errors.As(err, &tail) {
+				tail.Path = path
+			}
 			return fmt.Errorf("%s: %w", path, err)
 		}
 	}

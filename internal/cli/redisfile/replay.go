@@ -118,14 +118,30 @@ func (r *replay) visitor(ctx context.Context) Visitor {
 	}
 }
 
-// execute executes the commands of an append-only file.
-func (r *replay) execute(ctx context.Context, in io.Reader) error {
+// countingReader counts the bytes that it has passed on.
+type countingReader struct {
+	io.Reader
+	bytes int64
+}
+
+func (c *countingReader) Read(p []byte) (int, error) {
+	n, err := c.Reader.Read(p)
+	c.bytes += int64(n)
+	return n, err
+}
+
+// execute executes the commands of an append-only file. If the error is a *Tail, it has executed all commands before that, and no others.
+func (r *replay) execute(ctx context.Context, file io.Reader) error {
 	if err := r.writer.Flush(ctx); err != nil {
 		return err
 	}
-	const advice = "`redis-check-aof --fix` repairs a copy of the file"
+	in := &countingReader{Reader: file}
 	commands := resp.NewReader(in, resp.Limits{MaxArgs: math.MaxInt32})
-	database, inTransaction := 0, false
+	var (
+		database int
+		queued   [][][]byte // the commands from a MULTI on
+		executed int64      // in bytes
+	)
 	for n := 1; ; {
 		c, ok, err := commands.Next()
 		if err == nil && !ok {
@@ -133,37 +149,59 @@ func (r *replay) execute(ctx context.Context, in io.Reader) error {
 				continue
 			}
 		}
-		switch {
-		case errors.Is(err, io.EOF) && !inTransaction:
+		switch ended := errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF); {
+		case errors.Is(err, io.EOF) && len(queued) == 0:
 			return nil
-		case errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF):
-			return fmt.Errorf("the append-only file is cut off at command %d: %s", n, advice)
+		case ended && mayBeginCommand(commands.Unread()):
+			return &Tail{Bytes: in.bytes - executed, InTransaction: len(queued) > 0, command: n}
 		case err != nil:
-			return fmt.Errorf("the append-only file is damaged at command %d: %w: %s", n, err, advice)
+			return fmt.Errorf("the append-only file is damaged at command %d: %w: %s", n, err, repairAdvice)
 		case c.Oversize > 0:
 			return fmt.Errorf("command %d of the append-only file has more than 512 MiB", n)
 		case len(c.Args) == 0 || bytes.HasPrefix(c.Args[0], []byte("#")): // an annotation
 			continue
 		}
-		switch strings.ToLower(string(c.Args[0])) {
-		case "multi":
-			inTransaction = true
-		case "exec":
-			inTransaction = false
-		case "cluster":
-			err = r.arriving.follow(c.Args)
-		case "select":
-			if database, err = strconv.Atoi(string(c.Args[len(c.Args)-1])); err != nil || database < 0 {
-				err = errors.New("want the number of a database")
-			}
-		default:
-			err = r.write(ctx, database, c.Args)
-		}
-		if err != nil {
-			return fmt.Errorf("command %d of the append-only file, %.64q: %w", n, c.Args[0], err)
-		}
 		n++
+		if bytes.EqualFold(c.Args[0], []byte("multi")) || len(queued) > 0 && !bytes.EqualFold(c.Args[0], []byte("exec")) {
+			queued = append(queued, cloneArgs(c.Args))
+			continue
+		}
+		queued = append(queued, c.Args)
+		for i, args := range queued {
+			if database, err = r.executeOne(ctx, database, args); err != nil {
+				return fmt.Errorf("command %d of the append-only file, %.64q: %w", n-len(queued)+i, args[0], err)
+			}
+		}
+		clear(queued)
+		queued, executed = queued[:0], in.bytes-int64(commands.Buffered())
 	}
+}
+
+// mayBeginCommand reports whether the last bytes of a file can be the beginning of a command or an annotation. Redis takes others for damage.
+func mayBeginCommand(rest []byte) bool { return len(rest) == 0 || rest[0] == '*' || rest[0] == '#' }
+
+func cloneArgs(args [][]byte) [][]byte {
+	own := make([][]byte, len(args))
+	for i, arg := range args {
+		own[i] = bytes.Clone(arg)
+	}
+	return own
+}
+
+// executeOne executes a command, and returns the database of the next one.
+func (r *replay) executeOne(ctx context.Context, database int, args [][]byte) (next int, err error) {
+	switch strings.ToLower(string(args[0])) {
+	case "multi", "exec":
+	case "cluster":
+		err = r.arriving.follow(args)
+	case "select":
+		if database, err = strconv.Atoi(string(args[len(args)-1])); err != nil || database < 0 {
+			err = errors.New("want the number of a database")
+		}
+	default:
+		err = r.write(ctx, database, args)
+	}
+	return database, err
 }
 
 // write executes a command on keys, so that it has the effect that it had in its server.

@@ -60,7 +60,7 @@ func (d *Dir) importData(ctx context.Context, login client.Login, log *slog.Logg
 	})
 	to := &migrate.Target{Deployment: deployment.New(login), Database: migrate.AllDatabases}
 	defer to.Close()
-	if err := migrate.Import(ctx, migrate.File{Path: d.source}, to, p); err != nil {
+	if err := migrate.Import(ctx, migrate.File{Path: d.source, LoadTruncated: d.redis.AppendOnly && d.redis.LoadTruncated}, to, p); err != nil {
 		return fmt.Errorf("import %s: %w", d.source, err)
 	}
 	if err := p.Missing(); err != nil {
