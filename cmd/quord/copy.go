@@ -201,7 +201,9 @@ func (a *app) importKeys() *cobra.Command {
 		status := newProgress(a.err)
 		defer status.show("")
 		p := migrate.NewProgress(status, status.show)
-		to := &migrate.Target{Deployment: deployment.New(t.login(2)), Database: t.database, DryRun: dryRun}
+		login := t.login(2)
+		login.Follows = follow
+		to := &migrate.Target{Deployment: deployment.New(login), Database: t.database, DryRun: dryRun}
 		defer to.Close()
 		if to.Database == 0 && !cmd.Flags().Changed("db") { // many URLs end in /0 without meaning to choose
 			to.Database = migrate.AllDatabases
@@ -221,6 +223,9 @@ func (a *app) importKeys() *cobra.Command {
 			err = importServer(cmd.Context(), source, to, follow, p)
 		}
 		status.show("")
+		if follow && client.Code(err) == client.ReadOnly {
+			return fmt.Errorf("%w\nin a promoted standby, --follow could undo the writes of programs. An import without it still works there", err)
+		}
 		if err != nil {
 			return err
 		}

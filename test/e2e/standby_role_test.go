@@ -180,3 +180,49 @@ func TestAUserWithFewRightsCannotFollowAfterAPromotion(t *testing.T) {
 	awaitReply(ctx, t, earlier, "READONLY", "QUORD.ATTEMPT", "BEGIN", "import archive:0 into -1")
 	awaitReply(ctx, t, earlier, "NOPERM", "QUORD.ATTEMPT", "BEGIN", "restore")
 }
+
+// An import that follows changes nothing after a promotion: neither the one that has stalled meanwhile, nor a new one.
+func TestAnImportCannotFollowAfterAPromotion(t *testing.T) {
+	t.Parallel()
+	ctx := within(t, 3*time.Minute, "the imports")
+	source, spare := newSite(t), newSite(t)
+	source.do(ctx, t, "SET a 1")
+	source.archive(ctx, t)
+	stalled := startFollowing(ctx, t, "import", "--from", source.Addr, "--addr", spare.Addr)
+	stalled.await(ctx, "changes are followed", 1)
+	must(t, stalled.Process.Signal(syscall.SIGSTOP))
+
+	f := spare.startFollower(ctx, t, source, "--discard-writes")
+	must(t, f.Process.Signal(syscall.SIGTERM))
+	must(t, f.Wait())
+	expect(ctx, t, spare.Node, 0, "is promoted", "standby", "promote")
+	spare.do(ctx, t, "SET a new")
+	source.do(ctx, t, "SET a 2")
+	must(t, stalled.Process.Signal(syscall.SIGCONT))
+	stalled.await(ctx, "no longer a standby", 1)
+	expect(ctx, t, spare.Node, 1, "An import without it still works", "import", "--from", source.Addr, "--follow")
+	spare.wantAt(ctx, t, "a", "new")
+	expect(ctx, t, spare.Node, 0, "imported 1 key", "import", "--from", source.Addr)
+}
+
+// A promotion with the archive keeps the names of the copied users. So a user that the source deletes later is gone when the cluster
+// follows again.
+func TestAPromotionKeepsTheNamesOfTheCopies(t *testing.T) {
+	t.Parallel()
+	ctx := within(t, 3*time.Minute, "both periods")
+	source, spare := newSite(t), newSite(t)
+	source.do(ctx, t, "ACL SETUSER former on >secret")
+	source.archive(ctx, t)
+	f := spare.startFollower(ctx, t, source, "--users")
+	must(t, f.Process.Signal(syscall.SIGTERM))
+	must(t, f.Wait())
+	out, log, code, err := cluster.Run(ctx, "standby", "promote", source.dest, "--addr", spare.Addr)
+	if err != nil || code != 0 || strings.Contains(string(log), "changes are followed") {
+		t.Fatalf("the promotion ends with %d, %v:\n%s%s", code, err, log, out)
+	}
+	awaitReply(ctx, t, spare.db, "former", "ACL", "USERS")
+
+	source.do(ctx, t, "ACL DELUSER former")
+	f = spare.startFollower(ctx, t, source, "--users", "--discard-writes")
+	until(ctx, t, func() bool { return len(spare.db.ACLUsers(ctx).Val()) == 1 }, f.output)
+}

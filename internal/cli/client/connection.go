@@ -26,7 +26,7 @@ type Login struct {
 
 	// Attempt is the one that the writes belong to, or 0. See Client.BeginAttempt.
 	Attempt uint32
-	// Follows marks the connections of `quord restore --follow`. A cluster that is or was a standby refuses their writes, also without an attempt.
+	// Follows marks the connections of `restore --follow` and `import --follow`. A cluster that is or was a standby refuses their writes and attempts.
 	Follows bool
 
 	// Master is the name of a master, and SentinelPassword the server's own password, if the server is a Sentinel.

@@ -19,4 +19,5 @@
 // # Concurrency
 //
 // One goroutine uses a Target. A follower has a second one, which listens for Promote on a connection of its own.
+// A promotion that reads the archive has one that keeps followers away (takeover.go).
 package standby

@@ -33,6 +33,11 @@ func Follow(ctx context.Context, login client.Login, p *archive.Plan, o Options,
 		return Result{}, fmt.Errorf("%w\nthe target must be a cluster of Quord: `quord restore --follow` writes to other servers", err)
 	}
 	defer c.Close()
+	if !o.DryRun {
+		if err := yieldToTakeover(ctx, c); err != nil {
+			return Result{}, err
+		}
+	}
 	o.Source = p.Backup().Cluster
 	if err := become(ctx, c, &o, d); err != nil {
 		return Result{}, err
@@ -45,6 +50,7 @@ type follower struct {
 	*Target
 	plain     *backup.Cluster // has no job, so it outlasts the role
 	listener  *listener
+	takesOver bool     // it is a promotion
 	begun     bool     // it has an attempt for the keys
 	overtaken bool     // the record is that of another follower
 	warnings  []string // see admin.Promotion.Warning
@@ -61,9 +67,10 @@ func follow(ctx context.Context, c *backup.Cluster, login client.Login, p *archi
 	if err != nil {
 		return Result{}, err
 	}
+	t.ready = request != nil // a promotion must not advise to promote after its first copy
 	following, end := context.WithCancel(ctx)
 	defer end()
-	f := &follower{Target: t, plain: c, listener: &listener{cluster: c.Another(), role: o.role, end: end, request: request}}
+	f := &follower{Target: t, plain: c, takesOver: request != nil, listener: &listener{cluster: c.Another(), role: o.role, end: end, request: request}}
 	if !o.DryRun && request == nil {
 		f.listener.start(ctx)
 	}
@@ -121,7 +128,8 @@ func (f *follower) prepare(ctx context.Context, at time.Time) error {
 	}
 	if r, own := records.Standby, &f.status.stored; r.IsRole() {
 		setsBack := !f.begun && r.Latest() > max(at.UnixMilli(), own.Latest()) // an earlier follower has gone on while this one was loading
-		if f.overtaken = setsBack || r.StartedMillis > own.StartedMillis; f.overtaken {
+		yields := !f.takesOver && isTakeover(records.Promotion)
+		if f.overtaken = setsBack || yields || r.StartedMillis > own.StartedMillis; f.overtaken {
 			return errOvertaken
 		}
 	}

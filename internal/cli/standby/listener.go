@@ -54,7 +54,7 @@ func (l *listener) listen(ctx context.Context) {
 				return
 			}
 		}
-		if p := records.Promotion; p != nil && *p != last {
+		if p := records.Promotion; p != nil && *p != last && !isTakeover(p) {
 			if p.Request == last.Request && time.Since(heard) < silence { // one that a crash has left does not change
 				l.answered.Request = p.Request
 				l.accept(p)

@@ -1,6 +1,7 @@
 package standby
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -92,7 +93,7 @@ func (p *Promotion) recorded() Result {
 	return Result{At: timeOf(p.record.TimeMillis)}
 }
 
-// askFollower asks the follower to promote the cluster, and returns its last answer when it has ended or is silent.
+// askFollower asks the follower to promote the cluster, and returns its last answer when it has ended, is silent, or has restarted.
 func (p *Promotion) askFollower(ctx context.Context) (answer admin.Promotion, err error) {
 	defer func() { // a message that stays has no effect
 		briefly, cancel := context.WithTimeout(context.WithoutCancel(ctx), silence)
@@ -101,6 +102,7 @@ func (p *Promotion) askFollower(ctx context.Context) (answer admin.Promotion, er
 	}()
 	request := admin.Promotion{Request: 1 + rand.Int64N(1<<52), Force: p.Force}
 	p.Show("asking the follower")
+	var started int64 // the start of the follower that has answered
 	for heard := time.Now(); !answer.Ended && time.Since(heard) < silence; request.Beat++ {
 		if err := tell(ctx, p.cluster, asking, &request); err != nil {
 			return answer, err
@@ -116,12 +118,24 @@ func (p *Promotion) askFollower(ctx context.Context) (answer admin.Promotion, er
 			answer, heard = *a, time.Now()
 			p.Show("the follower copies the rest")
 		}
+		if r := records.Standby; r != nil && answer.Request != 0 {
+			if started = cmp.Or(started, r.StartedMillis); r.StartedMillis > started { // each life in a crash loop may answer
+				break
+			}
+		}
 	}
 	return answer, nil
 }
 
 // withArchive takes the place of the follower.
 func (p *Promotion) withArchive(ctx context.Context) (Result, error) {
+	stop, err := announceTakeover(ctx, p.cluster)
+	if err != nil {
+		return Result{}, err
+	}
+	defer stop()
+	// A follower that is starting now may have missed the announcement, and must count as the earlier one.
+	p.record.StartedMillis = max(p.record.StartedMillis, time.Now().Add(silence).UnixMilli())
 	plan, err := p.Plan()
 	if err != nil {
 		return Result{}, fmt.Errorf("%w\nwithout SOURCE, the command takes the keys that the cluster has", err)
