@@ -148,7 +148,7 @@ func remove(ctx context.Context, r *round, rng *rand.Rand) error {
 	}
 	var peers []string
 	for _, other := range r.others(nil) {
-		peers = append(peers, other.PeerAddr)
+		peers = append(peers, r.cluster.Advertised(other.PeerAddr))
 	}
 	r.mu.Lock()
 	n.Join(peers...)

@@ -60,7 +60,7 @@ func (r *round) led(ctx context.Context, n *cluster.Node) ([]bool, error) {
 		if err != nil {
 			return nil, err
 		}
-		led[i] = l.Leader != nil && l.Leader.Addr == n.Addr
+		led[i] = l.Leader != nil && l.Leader.Addr == r.cluster.Advertised(n.Addr)
 	}
 	return led, nil
 }

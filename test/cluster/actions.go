@@ -34,7 +34,7 @@ func (c *Cluster) Leader(ctx context.Context, key string) (leader, other *Node, 
 	if err != nil {
 		return nil, nil, err
 	}
-	i := slices.IndexFunc(c.Nodes, func(n *Node) bool { return l.Leader != nil && n.Addr == l.Leader.Addr })
+	i := slices.IndexFunc(c.Nodes, func(n *Node) bool { return l.Leader != nil && c.Advertised(n.Addr) == l.Leader.Addr })
 	if i < 0 {
 		return nil, nil, fmt.Errorf("the key %q has no leader", key)
 	}

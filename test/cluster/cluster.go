@@ -170,7 +170,7 @@ func (c *Cluster) Add() (*Node, error) {
 	} else {
 		var peers []string
 		for _, other := range c.Nodes {
-			peers = append(peers, strings.Replace(other.PeerAddr, linkedHost, cmp.Or(c.cfg.HostName, linkedHost), 1))
+			peers = append(peers, c.Advertised(other.PeerAddr))
 		}
 		n.flags = append(n.flags, "--join", strings.Join(peers, ","))
 	}
@@ -187,6 +187,11 @@ const loopback = "127.0.0.1"
 // linkedHost is the host that nodes advertise when Links carries their connections. They listen for peers on the other
 // loopback host, at the same port.
 const linkedHost = "127.0.0.2"
+
+// Advertised returns an address of a node as the other nodes know it: with Config.HostName, if there is one.
+func (c *Cluster) Advertised(addr string) string {
+	return strings.Replace(addr, linkedHost, cmp.Or(c.cfg.HostName, linkedHost), 1)
+}
 
 // address assigns free addresses to a node.
 func (c *Cluster) address(n *Node) error {
@@ -236,7 +241,7 @@ func (c *Cluster) ID(ctx context.Context, via, n *Node) (string, error) {
 		return "", err
 	}
 	for _, node := range ring.Nodes {
-		if node.PeerAddr == n.PeerAddr {
+		if node.PeerAddr == c.Advertised(n.PeerAddr) {
 			return node.ID, nil
 		}
 	}
@@ -367,7 +372,7 @@ func (c *Cluster) ask(ctx context.Context, n *Node, into any, args ...string) er
 func (c *Cluster) WaitJoined(ctx context.Context, n *Node) error {
 	for {
 		ring, err := c.Ring(ctx, n)
-		if err == nil && slices.ContainsFunc(ring.Nodes, func(o admin.Node) bool { return o.PeerAddr == n.PeerAddr && o.State == "up" }) {
+		if err == nil && slices.ContainsFunc(ring.Nodes, func(o admin.Node) bool { return o.PeerAddr == c.Advertised(n.PeerAddr) && o.State == "up" }) {
 			return nil
 		}
 		if stopped := n.pause(ctx, statusEvery); stopped != nil {

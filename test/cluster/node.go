@@ -35,7 +35,7 @@ type Node struct {
 	Dir         string // data directory
 	Log         string // the output of all its processes
 	Addr        string // Redis protocol
-	PeerAddr    string // the address that it advertises to its peers
+	PeerAddr    string // the address that it advertises to its peers; see Cluster.Advertised
 	HTTPAddr    string
 	ClusterAddr string // for cluster-aware clients
 	// SentinelAddr and FailoverAddr are set with Config.Sentinel.
