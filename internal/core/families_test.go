@@ -127,6 +127,31 @@ func TestAFamilyOutgrowsItsTablet(t *testing.T) {
 	}
 }
 
+// Nor is its tablet split if the family grows while the keys are counted.
+func TestAGrowingFamilyIsNotSplit(t *testing.T) {
+	for seed := range uint64(4) {
+		w := newQueueWorld(t, 9630+seed, 2, core.Growth{MaxBytes: 64 << 10})
+		w.work(30*time.Second, w.learned)
+		value, i := strings.Repeat("x", 8<<10), 0
+		write := func() {
+			i++
+			w.nodes[0].Ask("SET", "job:"+strconv.Itoa(i), value)
+		}
+		for range 10 {
+			write()
+		}
+		leader := w.Leader(uint32(w.nodes[0].Core().Slots().Tablet(slot.Keyspace{Prefix: "job:"}.Slot())))
+		w.until(5*time.Second, "a count", func() bool { return leader.Core().StatusInfo().Tablets.Splitting > 0 })
+		for range 20 {
+			write()
+			w.run(time.Millisecond)
+		}
+		if w.run(5 * time.Second); w.nodes[0].Core().Slots().Len() != 2 {
+			t.Errorf("seed %d: %d tablets", seed, w.nodes[0].Core().Slots().Len())
+		}
+	}
+}
+
 // A program that spans once a night is not forgotten because another one's keys have moved, also not after a restart of all nodes.
 func TestAMoveKeepsTheMemoryOfOtherPrograms(t *testing.T) {
 	w := newQueueWorld(t, 964, 1, core.Growth{PerNode: 2})

@@ -145,8 +145,7 @@ func (c *Core) splitsFirst(p *tabletState, want int) bool {
 // uneven reports whether a split by size would not help: nearly all data would stay in one half, and that has the slot of exactly one keyspace
 // or family. Otherwise such a tablet would be split again and again, until it has only this slot. Several of them are separated.
 func (s *splitting) uneven() bool {
-	order := s.count.Order()
-	all, upper := s.group.Sizes().Bytes.Total(), order.Bytes.Total()
+	all, upper := s.group.Sizes().Bytes.Total(), s.group.UpperBytes(s.count)
 	if !s.bySize || min(upper, all-upper) >= all/16 {
 		return false
 	}

@@ -145,6 +145,17 @@ const (
 	tooManyResults SplitProblem = "more than 4 MiB of replies to recent writes would have to be copied"
 )
 
+// UpperSizes returns the present sizes of the upper half: those in an order for the latest CountSplit, and the changes since.
+func (s *State) UpperSizes(o *SplitOrder) Sizes {
+	sizes := s.upper.sizes
+	for db := range record.Database(record.Databases) {
+		if s.upper.cleared&(1<<db) == 0 {
+			sizes.count(db, o.Keys[db], o.Expiring[db], o.Bytes[db])
+		}
+	}
+	return sizes
+}
+
 // Split applies the order in a Split, after Apply. It takes the upper half of the slots from the State and returns the
 // state of the new tablet. If it has no effect, it returns nil and the reason. After the next Flush, the caller continues with a
 // new Applier.
@@ -169,12 +180,7 @@ func (a *Applier) Split(o *SplitOrder) (*State, SplitProblem) {
 	case stray != nil:
 		return nil, straysLeft
 	}
-	sizes := s.upper.sizes
-	for db := range record.Database(record.Databases) {
-		if s.upper.cleared&(1<<db) == 0 {
-			sizes.count(db, o.Keys[db], o.Expiring[db], o.Bytes[db])
-		}
-	}
+	sizes := s.UpperSizes(o)
 	left := s.Sizes
 	left.add(&sizes, -1)
 	if !sizes.valid() || !left.valid() {

@@ -101,6 +101,13 @@ func (g *Group) CountSplit(now time.Duration) request.Outcome {
 	return g.propose(&statemachine.Entry{Kind: statemachine.CountSplit, Time: g.clock.Now(now), Commands: statemachine.CountSplitCommands(upper.First)})
 }
 
+// UpperBytes returns the present size of the upper half, given its finished count.
+func (g *Group) UpperBytes(count *statemachine.HalfCount) int64 {
+	order := count.Order()
+	sizes := g.head.state.UpperSizes(&order)
+	return sizes.Bytes.Total()
+}
+
 // CountUpperHalf returns the count of the keys in the upper half, the second step of a split, which takes time. It
 // returns nil until the CountSplit is applied. It must be called between two turns.
 func (g *Group) CountUpperHalf() (*statemachine.HalfCount, error) {
