@@ -93,3 +93,8 @@ func Reopen(c *Core, id uint32) {
 	c.stopReplica(p)
 	p.reopen(c)
 }
+
+// Builds returns the results of Census.Builds and Census.MayBuild.
+func (c *Core) Builds(id ident.NodeID) (builds, mayBuild bool) {
+	return c.census.Builds(id), c.census.MayBuild(id)
+}

@@ -6,21 +6,38 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/quorddb/quord/internal/core"
 )
 
 // In each step of an upgrade, a node returns without its shards. It must not take its tablets back before it has built them.
 func TestANodeLeadsOnlyWithItsShards(t *testing.T) {
-	w, documents := newSlowlyIndexed(t, 11, 3, 3)
+	for _, seed := range []uint64{11, 11 + 761231<<32} { // in the second world, the node has caught up before its first status
+		w, documents := newSlowlyIndexed(t, seed, 3, 3)
+		leader, others := w.nodesOf(0)
+		leader.Kill()
+		w.run(5 * time.Second)
+		leader.Start()
+		w.searchesPromptly(others[0], documents, func() bool { return w.Leader(0) == leader })
+	}
+}
+
+// A dead node has no status that could tell of its shards.
+func TestADeadNodeBuildsNoShards(t *testing.T) {
+	w, _ := newSlowlyIndexed(t, 11, 3, 3)
 	leader, others := w.nodesOf(0)
-	leader.Kill()
-	w.run(5 * time.Second)
-	leader.Start()
-	w.searchesPromptly(others[0], documents, func() bool { return w.Leader(0) == leader })
+	others[0].Kill()
+	w.run(time.Second)
+	var builds, mayBuild bool
+	leader.Do(func(c *core.Core) { builds, mayBuild = c.Builds(others[0].Node()) })
+	if builds || mayBuild {
+		t.Errorf("it builds: %t; it may: %t", builds, mayBuild)
+	}
 }
 
 // The only replica of a tablet moves to another node. Its searches must not wait for the build there.
 func TestAMovedReplicaLeadsOnlyWithItsShards(t *testing.T) {
-	w, documents := newSlowlyIndexed(t, 12, 2, 1)
+	w, documents := newSlowlyIndexed(t, 12+1<<32, 2, 1) // here the replica votes before the node's status has a shard
 	leader := w.Leader(0)
 	other := w.nodes[1-slices.Index(w.nodes, leader)]
 	leader.Leave(func(error) {})

@@ -108,7 +108,7 @@ func (c *Core) groupConfig(t uint32) tablet.Config {
 		Readers: func() bool { return hasReplicaReaders(c) }, Withheld: c.cfg.Withheld, CheckpointSoon: c.cfg.MovesSoon,
 		DiskLow: func() bool { return c.disk.low }, CopyLeft: func(n ident.NodeID) uint64 { return c.lags.CopyLeft(n, t) },
 		Publishes: func() bool { return c.publishes(p) },
-		Unready:   func(n ident.NodeID) bool { return p.shards.Ready() && c.census.Builds(n) },
+		Unready:   func(n ident.NodeID) bool { return p.shards.Ready() && c.census.MayBuild(n) },
 	}
 }
 
