@@ -99,11 +99,16 @@ func (b *bulks) write() {
 // wrote goes on after the first n chunks of the queue were written.
 func (b *bulks) wrote(in *incoming, n int, last bool, err error) {
 	c, m := b.core, &b.core.transfers
-	switch {
-	case in.tablet.incoming != in:
+	if in.tablet.incoming != in {
 		b.discard(in)
 		return
-	case err != nil:
+	}
+	size := 0
+	for _, chunk := range in.queue[:n] {
+		size += len(chunk)
+	}
+	in.snapshot.Bytes += int64(size) // also after an error, because ranOut asks how far the copy has come
+	if err != nil {
 		c.log.Warn("a snapshot was declined", "tablet", in.tablet.id, "error", err)
 		if errors.Is(err, kv.ErrNoRoom) { // Writes would need twice as much
 			m.room.ranOut(in, c.now.Mono)
@@ -113,12 +118,7 @@ func (b *bulks) wrote(in *incoming, n int, last bool, err error) {
 		c.cancelIncoming(in.tablet)
 		return
 	}
-	size := 0
-	for _, chunk := range in.queue[:n] {
-		size += len(chunk)
-	}
 	in.queue, in.stored = slices.Delete(in.queue, 0, n), in.stored+uint64(n)
-	in.snapshot.Bytes += int64(size)
 	m.queuedBytes -= size
 	m.received.add(c.now.Mono, size)
 	if c.cfg.Behind != nil && c.cfg.Behind() { // the disk is needed for checkpoints

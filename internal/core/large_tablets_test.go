@@ -182,7 +182,7 @@ func TestAFailedIngestionIsRepeatedAfterAPause(t *testing.T) {
 // An empty node cannot tell whether a copy fits. After one attempt it waits for more room, and does not keep the sender busy.
 func TestACopyWithoutRoomIsNotRepeated(t *testing.T) {
 	watch := &bulkWatch{reserve: 1<<30 - copiedBytes/2}
-	w := newCopied(t, watch, nil)
+	w := newCopiedFrom(t, 1330+1<<32, watch, nil) // here the disk fills while several chunks are written together
 	n := w.join()
 	n.Memory().SetCapacity(1 << 30)
 	setDiskFree(n, copiedBytes/2)
