@@ -33,7 +33,7 @@ var backupCommands = []eval.Spec{
 		}}},
 	},
 	{
-		Name: "quord.follow", Summary: "Marks the connection as that of `quord restore --follow`. A cluster that is or was a standby refuses its writes.",
+		Name: "quord.follow", Summary: "Marks the connection as that of `quord restore --follow` or `import --follow`. A cluster that is or was a standby refuses its writes.",
 		Since: "0.1.0", Complexity: eval.Constant, Format: format.StandbyRole.Since, // for scripts; a session takes it in every format
 		Arity: 1, Flags: handshake | eval.NoMulti, Categories: eval.ConnectionCategory,
 	},

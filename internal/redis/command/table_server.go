@@ -223,7 +223,7 @@ var serverCommands = []eval.Spec{
 				}}},
 			},
 			{
-				Name: "rewrite", Summary: "Refused: settings are not written back to their file.",
+				Name: "rewrite", Summary: "Has nothing to do: CONFIG SET has stored its settings.",
 				Since: "2.8.0", Complexity: eval.Constant, Arity: 2, Flags: operator,
 			},
 			{

@@ -7,7 +7,7 @@ var differences = map[string]string{
 	"client|kill":       "Concerns the clients of the node that executes it.",
 	"client|list":       "Lists the clients of the node that executes it, and [the named ones of the others](connecting.md#the-clients-of-all-nodes).",
 	"client|id":         "Unique in the cluster, and below 2⁵³.",
-	"config|rewrite":    "An error: CONFIG SET already holds on every node, also after a restart.",
+	"config|rewrite":    "Replies OK: CONFIG SET already holds on every node, also after a restart. `quord redis-server` refuses it.",
 	"config|set":        "Changes the setting on all nodes. The class m of notify-keyspace-events has no effect.",
 	"dbsize":            "Counts expired keys until they are deleted.",
 	"dump":              "A hash with fields that expire has the format of Redis 7.4, which Valkey refuses. RESTORE accepts both formats. A stream with idempotent producers or released entries has that of Redis 8.8.",
