@@ -1,6 +1,7 @@
 package cold
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/cli/bench"
+	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/test/workload"
 )
 
@@ -22,16 +24,31 @@ const anyKey = "key:__rand_int__"
 
 func command(text string) bench.Config { return bench.Config{Command: strings.Fields(text)} }
 
-// fill stores the data set in random order. Each command has the given words, and then many names with values that cannot be compressed.
-func (t *trial) fill(ctx context.Context, pair func(name string, value []byte) []any, words ...any) error {
+func nameOf(number int) string { return fmt.Sprintf("key:%012d", number) }
+
+// shuffled returns the numbers of the data set in random order.
+func (t *trial) shuffled() []int { return rand.New(rand.NewPCG(1, 1)).Perm(t.keys) }
+
+// inOrderOfPages returns them in the order in which a collection stores their names. In any other, each would cost the read of a cold page.
+func (t *trial) inOrderOfPages() []int {
+	numbers, positions := t.shuffled(), make([]uint64, t.keys)
+	for i := range positions {
+		positions[i] = record.HashOf([]byte(nameOf(i)))
+	}
+	slices.SortFunc(numbers, func(a, b int) int { return cmp.Compare(positions[a], positions[b]) })
+	return numbers
+}
+
+// fill stores the data set in an order. Each command has the given words, and then many names with values that cannot be compressed.
+func (t *trial) fill(ctx context.Context, order []int, pair func(name string, value []byte) []any, words ...any) error {
 	client, noise := workload.NewClient(t.leader.Addr, 1), rand.NewChaCha8([32]byte{})
 	defer client.Close()
-	for numbers := range slices.Chunk(rand.New(noise).Perm(t.keys), 400_000/t.size) {
+	for numbers := range slices.Chunk(order, 400_000/t.size) {
 		args := slices.Clone(words)
 		for _, i := range numbers {
 			value := make([]byte, t.size)
 			_, _ = noise.Read(value) // never fails
-			args = append(args, pair(fmt.Sprintf("key:%012d", i), value)...)
+			args = append(args, pair(nameOf(i), value)...)
 		}
 		for err := client.Do(ctx, args...).Err(); err != nil; err = client.Do(ctx, args...).Err() {
 			if !strings.HasPrefix(err.Error(), "TRYAGAIN") && !strings.HasPrefix(err.Error(), "UNCERTAIN") { // the disk is behind
@@ -62,7 +79,7 @@ func (t *trial) awaitRest(ctx context.Context) error {
 // strings fills the cluster with strings of a size, and measures the plain commands on them.
 func (t *trial) strings(ctx context.Context, size int) error {
 	t.keys, t.size = t.mb*1e6/size, size
-	if err := t.fill(ctx, nameAndValue, "MSET"); err != nil {
+	if err := t.fill(ctx, t.shuffled(), nameAndValue, "MSET"); err != nil {
 		return err
 	}
 	if _, err := t.load(ctx, t.fresh(bench.Config{Gets: 1})); err != nil { // warms the caches
@@ -253,8 +270,12 @@ func (t *trial) eviction(ctx context.Context) error {
 func (t *trial) collections(ctx context.Context) error {
 	const memberBytes = 100 // in both trees of a sorted set
 	t.keys, t.size = t.mb*1e6/2/(200+memberBytes), 200
-	scored := func(name string, value []byte) []any { return []any{int(value[0])<<8 | int(value[1]), name} }
-	if err := errors.Join(t.fill(ctx, nameAndValue, "HSET", "hash"), t.fill(ctx, scored, "ZADD", "zset")); err != nil {
+	order, score := t.inOrderOfPages(), 0
+	scored := func(name string, _ []byte) []any {
+		score++
+		return []any{score, name}
+	}
+	if err := errors.Join(t.fill(ctx, order, nameAndValue, "HSET", "hash"), t.fill(ctx, order, scored, "ZADD", "zset")); err != nil {
 		return err
 	}
 	t.heading(fmt.Sprintf("collections of %d elements", t.keys))
@@ -264,6 +285,6 @@ func (t *trial) collections(ctx context.Context) error {
 		row{"HGET", command("HGET hash " + anyKey)},
 		row{"HGET through another node", far},
 		row{"HSET", command("HSET hash " + anyKey + " __data__")},
-		row{"ZINCRBY", command("ZINCRBY zset 1000 " + anyKey)},
+		row{"ZINCRBY", command("ZINCRBY zset 100000 " + anyKey)},
 	)
 }
