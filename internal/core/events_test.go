@@ -58,14 +58,39 @@ func TestEventsOfLeaderAndCoordinatorKeepTheirOrder(t *testing.T) {
 	w.run(time.Second)
 	const rounds = 20
 	for range rounds {
-		for _, commands := range [][]string{{"SET", k, "v"}, {"DEL", k, other}} {
-			q := w.nodes[0].Plan([][]string{commands})
-			q.Send()
-			w.until(time.Second, "the reply", q.Over)
-		}
+		set := w.nodes[0].Plan([][]string{{"SET", k, "v"}})
+		set.Send() // its reply waits for the event, but another client need not
+		w.until(time.Second, "the key", func() bool { return w.Leader(tab).Core().Replica(tab).Keys() == 1 })
+		del := w.nodes[0].Plan([][]string{{"DEL", k, other}})
+		del.Send()
+		w.until(time.Second, "the replies", func() bool { return set.Over() && del.Over() })
 	}
 	if w.run(time.Second); events.String() != strings.Repeat("set del ", rounds) {
 		t.Errorf("the events of a key overtake each other: %s", events.String())
+	}
+}
+
+// The same holds for the messages of scripts. Without keyspace notifications, not every write waits for the messages of its tablet.
+func TestMessagesOfLeaderAndCoordinatorKeepTheirOrder(t *testing.T) {
+	const rounds = 20
+	const script = "redis.call('publish', 'numbers', redis.call('incr', KEYS[1])) if KEYS[2] then redis.call('incr', KEYS[2]) end"
+	w := newRing(t, 960, 3)
+	tab := slots.At(1).Tablet()
+	for i := 2; w.Leader(tab) == w.Leader(0); i++ {
+		tab = slots.At(i).Tablet()
+	}
+	var got, want []string
+	w.PublishLag, w.OnPublish = 100*time.Millisecond, func(m pubsub.Message) { got = append(got, string(m.Payload)) }
+	for i := range rounds {
+		alone := w.Leader(tab).Plan([][]string{{"EVAL", script, "1", key(tab)}})
+		alone.Send()
+		w.run(time.Millisecond)
+		across := w.nodes[0].Coordinate(line("EVAL", script, "2", key(tab), key(0)))
+		w.until(time.Second, "the replies", func() bool { return alone.Over() && across.Over() })
+		want = append(want, fmt.Sprint(2*i+1), fmt.Sprint(2*i+2))
+	}
+	if w.run(time.Second); !slices.Equal(got, want) {
+		t.Errorf("the messages about a key overtake each other: %v", got)
 	}
 }
 
