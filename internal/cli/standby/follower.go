@@ -50,7 +50,6 @@ type follower struct {
 	*Target
 	plain     *backup.Cluster // has no job, so it outlasts the role
 	listener  *listener
-	takesOver bool     // it is a promotion
 	begun     bool     // it has an attempt for the keys
 	overtaken bool     // the record is that of another follower
 	warnings  []string // see admin.Promotion.Warning
@@ -67,10 +66,10 @@ func follow(ctx context.Context, c *backup.Cluster, login client.Login, p *archi
 	if err != nil {
 		return Result{}, err
 	}
-	t.ready = request != nil // a promotion must not advise to promote after its first copy
+	t.promotes = request != nil
 	following, end := context.WithCancel(ctx)
 	defer end()
-	f := &follower{Target: t, plain: c, takesOver: request != nil, listener: &listener{cluster: c.Another(), role: o.role, end: end, request: request}}
+	f := &follower{Target: t, plain: c, listener: &listener{cluster: c.Another(), role: o.role, end: end, request: request}}
 	if !o.DryRun && request == nil {
 		f.listener.start(ctx)
 	}
@@ -128,9 +127,15 @@ func (f *follower) prepare(ctx context.Context, at time.Time) error {
 	}
 	if r, own := records.Standby, &f.status.stored; r.IsRole() {
 		setsBack := !f.begun && r.Latest() > max(at.UnixMilli(), own.Latest()) // an earlier follower has gone on while this one was loading
-		yields := !f.takesOver && isTakeover(records.Promotion)
-		if f.overtaken = setsBack || yields || r.StartedMillis > own.StartedMillis; f.overtaken {
+		if f.overtaken = setsBack || r.StartedMillis > own.StartedMillis; f.overtaken {
 			return errOvertaken
+		}
+		if !f.promotes && isTakeover(records.Promotion) {
+			err := yieldToTakeover(ctx, f.plain)
+			if f.overtaken = errors.Is(err, errTakeover); err != nil {
+				return err
+			}
+			return f.prepare(ctx, at) // the promotion may have changed the record before it has ended
 		}
 	}
 	if !f.begun { // only now, because that ends the wholeness which an earlier follower has recorded

@@ -68,12 +68,29 @@ func TestAFollowerStartsAfterADeadPromotion(t *testing.T) {
 	})
 }
 
-// A follower may have started just before the promotion has announced itself.
+// A follower may have started just before the promotion has announced itself. It goes on only if that promotion has died.
 func TestAFollowerBeginsNoAttemptDuringATakeover(t *testing.T) {
-	n := answers(map[string]string{"QUORD.STATUS": "%1 +backups %2 +standby %1 +period :1 +promotion %1 +beat :1"})
-	f := &follower{Target: &Target{status: &status{cluster: n.connect(t)}}, plain: n.connect(t)}
-	if err := f.prepare(t.Context(), time.UnixMilli(7)); !errors.Is(err, errOvertaken) || n.got("QUORD.ATTEMPT") {
-		t.Errorf("the follower gets %v after:\n%s", err, n.commands)
+	for _, lives := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			n := withMessages()
+			stop, err := announceTakeover(t.Context(), n.connect(t))
+			if err != nil {
+				t.Fatal(err)
+			}
+			if lives {
+				defer stop()
+			} else {
+				stop()
+				if err := tell(t.Context(), n.connect(t), asking, &admin.Promotion{Beat: 7}); err != nil {
+					t.Fatal(err)
+				}
+			}
+			f := &follower{Target: &Target{status: &status{cluster: n.connect(t)}}, plain: n.connect(t), begun: !lives}
+			err = f.prepare(t.Context(), time.UnixMilli(7))
+			if f.overtaken != lives || (err != nil) != lives || n.got("QUORD.ATTEMPT") {
+				t.Errorf("the promotion lives: %t; the follower gets %v after:\n%s", lives, err, n.commands)
+			}
+		})
 	}
 }
 

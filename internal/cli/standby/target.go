@@ -66,6 +66,7 @@ type Target struct {
 	status   *status         // nil unless the server has taken the record
 
 	ready           bool // the first copy has ended
+	promotes        bool // the copy is that of a promotion
 	looked, retried time.Time
 }
 
@@ -173,7 +174,10 @@ func (t *Target) Copy(ctx context.Context, s *archive.State) error {
 	}
 	problem := t.problem(s)
 	t.status.update(ctx, s.Time, problem, looks)
-	if !t.ready {
+	if t.promotes && !t.ready && problem != "" {
+		fmt.Fprintf(t.o.Log, "quord: the copy as of %s is incomplete: %s\n", moment.Format(s.Time), problem)
+	}
+	if t.ready = t.ready || t.promotes; !t.ready {
 		t.ready = true
 		copied := "all keys as of " + moment.Format(s.Time) + " are copied, and the"
 		if problem != "" {
