@@ -239,7 +239,7 @@ func TestACutHardlyDelaysWrites(t *testing.T) {
 	load.Stop()
 	load.Check()
 	t.Logf("the longest request took %v", load.Longest)
-	if load.Refused+load.Uncertain > 0 || load.Longest > 100*time.Millisecond { // a hold that nobody ends lasts 250 ms
+	if load.Refused+load.Uncertain > 0 || load.Longest > 50*time.Millisecond {
 		t.Errorf("%d requests were refused, %d uncertain; the longest took %v", load.Refused, load.Uncertain, load.Longest)
 	}
 }

@@ -86,9 +86,8 @@ func (a absence) copiesAtReturn() uint64 {
 // copies the whole tablet.
 func TestAnAbsentNodeGetsOnlyWhatItMissed(t *testing.T) {
 	a := newAbsence(t)
-	a.overwrite(4)
+	a.overwrite(5)
 	for _, n := range []*sim.Machine{a.follower, a.leader} {
-		n.Memory().Checkpoint() // as at an orderly stop; a crash may undo more truncations than so small a tablet may keep
 		n.Kill()
 		n.Start()
 		a.run(2 * time.Second)
