@@ -3,6 +3,7 @@ package node
 import (
 	"time"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/storage/store"
 )
@@ -18,7 +19,7 @@ const (
 
 // watchDiskSpace reports the free disk space to the core and creates the ballast while there is enough space. It also
 // checks that the data directory still exists. If not, the store fails, and the worker stops the node. Each round lets
-// the store prove its last sync, and separate long values once the format allows it.
+// the store prove its last sync, and use what the format allows.
 func (n *Node) watchDiskSpace() {
 	failed, kept, separated := false, true, false
 	timer := time.NewTimer(0)
@@ -34,6 +35,9 @@ func (n *Node) watchDiskSpace() {
 			return
 		}
 		n.store.ProveIfQuiet()
+		if n.worker.core.Format().Has(format.PlainStrings) {
+			n.store.MarkPlainValues()
+		}
 		if !separated {
 			separated = n.separateValues()
 		}

@@ -262,6 +262,7 @@ func (n *Node) storeConfig() store.Config {
 		Vital:          firstVital,
 		LastVital:      lastVital,
 		Needless:       statemachine.ListedWithoutValue,
+		Plain:          statemachine.IsPlainString,
 		Logger:         n.log,
 		BeforeSlowRead: n.loops.Release,
 		OnFailure:      func(err error) { n.broken <- err }, // called only once

@@ -52,6 +52,15 @@ func (d *coldDisk) Cached(key []byte) (value []byte, ok bool) {
 	return value, true
 }
 
+// GetOrLength implements kv.LengthReader. Replicas apply an entry at different times, so they differ in what they know.
+func (d *coldDisk) GetOrLength(key []byte) (value []byte, length int, err error) {
+	if xxh3.HashSeed(key, uint64(d.w.now))%2 == 0 {
+		return valueOrLength(d.Store, key)
+	}
+	value, err = d.Get(key)
+	return value, 0, err
+}
+
 // Fetch implements kv.Fetcher.
 func (d *coldDisk) Fetch(jobs int, job func(state kv.Reader, i int)) {
 	if jobs == 0 {

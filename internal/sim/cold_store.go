@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
@@ -18,13 +19,16 @@ type ColdStore struct {
 	// Widest is the largest number of jobs in one fetch.
 	Widest   int
 	inMemory map[string]bool
+	lengths  map[string]bool // the plain strings of which only the length was fetched
 }
 
 // Largest must end the name of the largest collection. Each status reads its record, so a real store keeps that in memory.
 const Largest = "hash"
 
 // Forget drops all data from memory, and empties Waited.
-func (s *ColdStore) Forget() { s.inMemory, s.Waited = map[string]bool{}, nil }
+func (s *ColdStore) Forget() {
+	s.inMemory, s.lengths, s.Waited = map[string]bool{}, map[string]bool{}, nil
+}
 
 // Cold implements kv.Fetcher.
 func (s *ColdStore) Cold() bool { return s.inMemory != nil }
@@ -46,6 +50,23 @@ func (s *ColdStore) Get(key []byte) ([]byte, error) {
 	return s.Store.Get(key)
 }
 
+// GetOrLength implements kv.LengthReader.
+func (s *ColdStore) GetOrLength(key []byte) (value []byte, length int, err error) {
+	if s.lengths[string(key)] {
+		return valueOrLength(s.Store, key)
+	}
+	value, err = s.Get(key)
+	return value, 0, err
+}
+
+// valueOrLength is kv.LengthReader for a store that knows the length of every plain string.
+func valueOrLength(r kv.Reader, key []byte) (value []byte, length int, err error) {
+	if value, err = r.Get(key); err == nil && statemachine.IsPlainString(key, value) {
+		return nil, len(value), nil
+	}
+	return value, 0, err
+}
+
 // Fetch implements kv.Fetcher.
 func (s *ColdStore) Fetch(jobs int, job func(kv.Reader, int)) {
 	s.Widest = max(s.Widest, jobs)
@@ -63,4 +84,13 @@ type fetchingState struct {
 func (f fetchingState) Get(key []byte) ([]byte, error) {
 	f.of.inMemory[string(key)] = true
 	return f.Reader.Get(key)
+}
+
+func (f fetchingState) GetOrLength(key []byte) (value []byte, length int, err error) {
+	if value, length, err = valueOrLength(f.Reader, key); length > 0 {
+		f.of.lengths[string(key)] = true
+	} else {
+		f.of.inMemory[string(key)] = true
+	}
+	return value, length, err
 }

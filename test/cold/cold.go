@@ -153,7 +153,7 @@ func (t *trial) load(ctx context.Context, c bench.Config) (bench.Report, error) 
 	if c.Keys == 0 {
 		c.Keys = uint64(t.keys)
 	}
-	if c.Requests == 0 {
+	if c.Requests == 0 && c.Duration == 0 {
 		c.Duration = t.duration
 	}
 	c.MinSize, c.MaxSize = t.size, t.size

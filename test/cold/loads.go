@@ -92,6 +92,7 @@ func (t *trial) strings(ctx context.Context, size int) error {
 		row{"GET through another node", bench.Config{Gets: 1, Addrs: []string{t.other.Addr}}},
 		row{"SET", bench.Config{Sets: 1}},
 		row{"SET in pipelines of 16", bench.Config{Sets: 1, Pipeline: 16}},
+		row{"SET with a condition", command("SET " + anyKey + " __data__ XX")},
 		row{"GET and SET, 1:1", bench.Config{Gets: 1, Sets: 1}},
 		row{"EXPIRE", command("EXPIRE " + anyKey + " 100000")},
 		row{"a script on a cold and a hot key", bench.Config{Command: []string{
@@ -125,12 +126,12 @@ func (t *trial) manyKeys(ctx context.Context) error {
 	return err
 }
 
-// hotKey measures how cold writes delay those of a hot key.
+// hotKey measures how cold writes delay those of a hot key, for long enough to include a checkpoint.
 func (t *trial) hotKey(ctx context.Context) error {
 	hot := command("SET hot __data__")
-	hot.Clients, hot.Rate = 4, 200
+	hot.Clients, hot.Rate, hot.Duration = 4, 200, 4*t.duration
 	alone, err := t.load(ctx, hot)
-	cold, ended := t.fresh(bench.Config{Sets: 1, Rate: 600}), make(chan error)
+	cold, ended := t.fresh(bench.Config{Sets: 1, Rate: 600, Duration: hot.Duration}), make(chan error)
 	go func() {
 		_, err := t.load(ctx, cold)
 		ended <- err

@@ -13,6 +13,7 @@ var (
 	TagValues       = define(five, "FT.TAGVALS works.")
 	SearchPages     = define(five, "A search with many rows on several tablets reads the content of the returned ones only.")
 	PopsAmongWrites = define(five, "BLPOP and its relatives share a log entry with the other writes of their pipeline while they find data.")
+	PlainStrings    = define(five, "Tables mark the strings that have no expiry, so SET replaces a cold one without reading its value.")
 	LeaderZones     = define(five, "`quord set leader-zones` keeps the leaders in some zones.")
 )
 

@@ -65,6 +65,8 @@ type Spec struct {
 	Copies bool
 	// WholeStrings is set if the command reads all of the strings at its keys.
 	WholeStrings bool
+	// Replaces, if not nil, reports whether the command stores its keys without looking at them. Only speed depends on it.
+	Replaces func(args [][]byte) bool
 	// Inside evaluates a command of the Session or the Cluster in a tablet, as a part of a transaction or a script. It is nil if
 	// that is impossible. Commands of the Cluster need a tablet that holds all keys.
 	Inside Func

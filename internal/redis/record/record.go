@@ -156,7 +156,7 @@ const Overhead = 2 + 8 + 8 + 8 + 2 + binary.MaxVarintLen64 + 4
 
 // Size returns the size of the encoded record.
 func (r *Record) Size() int {
-	n := 2 + 8 + len(r.Value) + 4
+	n := plainBytes + len(r.Value)
 	if r.ExpireAt != 0 {
 		n += 8
 	}
@@ -193,6 +193,12 @@ func HasElements(b []byte) bool { return len(b) > 1 && b[1]&flagElements != 0 }
 
 // HasExpiry reports whether an encoded record has an expiry. It does not verify the checksum.
 func HasExpiry(b []byte) bool { return len(b) > 1 && b[1]&flagExpiry != 0 }
+
+// IsPlainString reports whether an encoded record is a string without any optional field. It does not verify the checksum.
+func IsPlainString(b []byte) bool { return len(b) >= plainBytes && Kind(b[0]) == String && b[1] == 0 }
+
+// plainBytes is the size of a record without a value and without optional fields.
+const plainBytes = 2 + 8 + 4
 
 // Append appends the encoded record to dst. stored is its stored key.
 func (r *Record) Append(dst, stored []byte) []byte {

@@ -33,6 +33,7 @@ type ColdKeys struct {
 	parts      int                     // about the number of further parts into which the rehearsals are cut
 	searches   []func(state kv.Reader) // add further records during Fetch
 	key        []byte                  // scratch
+	replacing  bool                    // the command whose keys are being added only replaces them
 	reads      atomic.Uint64
 }
 
@@ -41,6 +42,7 @@ type coldRecord struct {
 	stored []byte
 	// rehearsal is an index in ColdKeys.rehearsals, or noRehearsal.
 	rehearsal   int
+	replaced    bool // by a command that does not look at it
 	hasElements bool // set by Fetch
 }
 
@@ -152,10 +154,12 @@ func (k *ColdKeys) addCommand(c *request.Command, rehearse bool) {
 		at = len(k.rehearsals)
 	}
 	before, wanted := len(k.records), false
+	k.replacing = c.Spec.Replaces != nil && c.Spec.Replaces(c.Args)
 	c.EachKey(func(database uint8, key []byte) bool {
 		wanted = k.addKey(database, key, at) || wanted
 		return len(k.records) < maxColdKeys
 	})
+	k.replacing = false
 	if at != noRehearsal && (wanted || len(k.records) > before) {
 		k.rehearsals = append(k.rehearsals, rehearsal{command: *c, wanted: wanted})
 		if len(c.Args) > 2*partElements && elementWords[c.Spec.Name] > 0 {
@@ -192,14 +196,14 @@ func (k *ColdKeys) addAt(database uint8, slot uint16, key []byte, rehearsal int)
 
 func (k *ColdKeys) addStored(stored []byte, rehearsal int) (hasElements bool) {
 	value, cached := k.store.Cached(stored)
-	if n := len(k.records); !cached && n < maxColdKeys && (n == 0 || !k.records[n-1].repeats(stored, rehearsal)) {
-		k.records = append(k.records, coldRecord{stored: bytes.Clone(stored), rehearsal: rehearsal})
+	if n := len(k.records); !cached && n < maxColdKeys && (n == 0 || !k.records[n-1].repeats(stored, rehearsal, k.replacing)) {
+		k.records = append(k.records, coldRecord{stored: bytes.Clone(stored), rehearsal: rehearsal, replaced: k.replacing})
 	}
 	return record.HasElements(value)
 }
 
-func (r *coldRecord) repeats(stored []byte, rehearsal int) bool {
-	return r.rehearsal == rehearsal && bytes.Equal(r.stored, stored)
+func (r *coldRecord) repeats(stored []byte, rehearsal int, replaced bool) bool {
+	return r.rehearsal == rehearsal && r.replaced == replaced && bytes.Equal(r.stored, stored)
 }
 
 func (k *ColdKeys) addList(keys KeyList, expires bool) {
@@ -264,7 +268,12 @@ func (k *ColdKeys) Fetch() {
 		k.run(1, func(state kv.Reader, _ int) { search(state) })
 	}
 	k.run(len(k.records), func(state kv.Reader, i int) {
-		value, _ := state.Get(k.records[i].stored) // the only error is that the key does not exist
+		var value []byte // the only error is that the key does not exist
+		if r := &k.records[i]; r.replaced {
+			value, _, _ = kv.GetOrLength(state, r.stored)
+		} else {
+			value, _ = state.Get(r.stored)
+		}
 		k.records[i].hasElements = record.HasElements(value)
 	})
 	for _, r := range k.records {
@@ -340,6 +349,11 @@ type fetchedState struct {
 func (s fetchedState) Get(key []byte) ([]byte, error) {
 	value, err := s.state.Get(key)
 	return value, s.ended(err)
+}
+
+func (s fetchedState) GetOrLength(key []byte) (value []byte, length int, err error) {
+	value, length, err = kv.GetOrLength(s.state, key)
+	return value, length, s.ended(err)
 }
 
 func (s fetchedState) Scan(lower, upper []byte, fn func(key, value []byte) bool) error {

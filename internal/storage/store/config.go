@@ -40,6 +40,9 @@ type Config struct {
 	LastVital string
 	// Needless, if not nil, reports whether a kv.KeyScanner may leave out the value of a pair. Tables keep its results.
 	Needless func(key, value []byte) bool
+	// Plain, if not nil, reports whether a kv.LengthReader may return only the length of the value of a pair. Tables keep its results,
+	// after MarkPlainValues.
+	Plain func(key, value []byte) bool
 	// Logger receives messages about stalls, damage and failure (default slog.DiscardHandler).
 	Logger *slog.Logger
 	// OnFailure, if not nil, is called once when the store starts to refuse writes, with the cause. It must return soon
@@ -143,7 +146,7 @@ func (c *Config) pebbleOptions(s *Store) *pebble.Options {
 		LBaseMaxBytes:               max(minBaseLevelBytes, checkpointsPerBaseLevel*c.CheckpointBytes),
 		CompactionConcurrencyRange:  func() (int, int) { return 1, s.space.room.compactions(c.Compactions) },
 	}
-	o.Experimental.ShortAttributeExtractor = c.attribute
+	o.Experimental.ShortAttributeExtractor = s.attribute
 	s.compactions = newScheduler()
 	o.Experimental.CompactionScheduler = s.compactions
 	o.TargetFileSizes[0] = max(minTableBytes, c.CheckpointBytes/tablesPerCheckpoint) // it doubles with each level

@@ -15,7 +15,7 @@ import (
 // TESTDISK_SECTORS lists them. Syncs hang while the file named by TESTDISK_HANG exists. Only builds
 // with the tag testdisk contain this function.
 func systemFS() vfs.FS {
-	disk := badsector.Wrap(vfs.Default)
+	disk := badsector.Wrap(yielding(vfs.Default))
 	disk.Follow(os.Getenv("TESTDISK_SECTORS"))
 	hang := os.Getenv("TESTDISK_HANG")
 	if hang == "" {

@@ -34,7 +34,7 @@
 // A read looks for a key first in the memtables of this package, newest first (memtable.go, runs.go); a snapshot ignores Writes
 // that are newer than itself. Then it looks in the cache of Pebble's values (value_cache.go, slab.go), and then in Pebble
 // (lookup.go), unless a filter knows that the key is not there (key_filter.go). Prefetch prepares several reads (prefetch.go),
-// and Fetch waits for the disk at many keys at once (fetch.go, readers.go).
+// and Fetch waits for the disk at many keys at once (fetch.go, readers.go). Of a value that is only replaced, it may read just the length (lengths.go).
 // A checkpoint updates the cache, commits to Pebble, and then removes the memtables.
 //
 // # Concurrency

@@ -71,7 +71,10 @@ func (s *Store) BlobBytes() int64 { return int64(s.db.Metrics().BlobFiles.LiveSi
 func (s *Store) JournalBytes() uint64 { return s.journal.Stats().Live }
 
 // GetFiltered reads a key from Pebble as Get does while most keys are absent.
-func (s *Store) GetFiltered(key []byte) ([]byte, error) { return getFiltered(s.db, key, math.MaxInt) }
+func (s *Store) GetFiltered(key []byte) ([]byte, error) {
+	value, _, err := getFiltered(s.db, key, math.MaxInt, wantValue)
+	return value, err
+}
 
 // OwnSizes returns the sum of ownSize for all tables, and their number.
 func (s *Store) OwnSizes() (sum int64, tables int, err error) {

@@ -110,40 +110,49 @@ func (f *fetch) run(jobs int, job func(state kv.Reader, i int)) {
 	s.readers.run(jobs, func(i int) { job(f, i) })
 }
 
-func (f *fetch) Get(key []byte) (value []byte, err error) {
+func (f *fetch) Get(key []byte) ([]byte, error) {
+	value, _, err := f.get(key, wantValue)
+	return value, err
+}
+
+func (f *fetch) get(key []byte, want need) (value []byte, length int, err error) {
 	s, moment := f.snapshot.store, f.snapshot.number
 	value, cached := f.snapshot.above.get(key, moment)
 	switch {
 	case cached && value == nil:
-		return nil, kv.ErrNotFound
+		return nil, 0, kv.ErrNotFound
 	case cached:
-		return value, nil
+		return value, 0, nil
 	case f.forStore:
 		value, cached = s.valueCache.peek(key)
 	}
 	if !cached {
-		value, err = f.load(key)
+		value, length, err = f.load(key, want)
 	}
 	if f.forStore && s.pebbleVersion.Load() > moment { // as in GetAt
-		return nil, kv.ErrStaleVersion
+		return nil, 0, kv.ErrStaleVersion
 	}
-	return value, err
+	return value, length, err
 }
 
-// load reads a value from Pebble, if the fetch has room.
-func (f *fetch) load(key []byte) (value []byte, err error) {
+// load reads a value or its length from Pebble, if the fetch has room.
+func (f *fetch) load(key []byte, want need) (value []byte, length int, err error) {
 	switch s := f.snapshot.store; {
 	case f.room.Load() <= 0:
-		return nil, kv.ErrFetchFull
+		return nil, 0, kv.ErrFetchFull
 	case f.forStore:
-		value, err = s.getFlushed(key, byFetch)
+		value, length, err = s.getFlushed(key, byFetch, want)
 	default:
 		begun := time.Now()
-		value, err = getFiltered(f.snapshot.snap, key, s.longestFetched())
+		value, _, err = getFiltered(f.snapshot.snap, key, s.longestFetched(), wantValue)
 		s.coldSnapshots.note(time.Since(begun))
 	}
-	f.room.Add(-int64(len(key) + len(value)))
-	return value, err
+	cost := len(key) + len(value)
+	if length > 0 {
+		cost += entryCost
+	}
+	f.room.Add(-int64(cost))
+	return value, length, err
 }
 
 func (f *fetch) Scan(lower, upper []byte, fn func(key, value []byte) bool) error {

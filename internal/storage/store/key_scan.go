@@ -11,11 +11,17 @@ import (
 const needlessBit pebble.ShortAttribute = 1
 
 // attribute is Pebble's ShortAttributeExtractor.
-func (c *Config) attribute(key []byte, _ int, value []byte) (pebble.ShortAttribute, error) {
-	if c.Needless != nil && len(key) > 0 && key[0] == statePrefix && c.Needless(key[1:], value) {
-		return needlessBit, nil
+func (s *Store) attribute(key []byte, _ int, value []byte) (bits pebble.ShortAttribute, err error) {
+	if len(key) == 0 || key[0] != statePrefix {
+		return 0, nil
 	}
-	return 0, nil
+	if s.cfg.Needless != nil && s.cfg.Needless(key[1:], value) {
+		bits |= needlessBit
+	}
+	if s.cfg.Plain != nil && s.separation.marksPlain.Load() && s.cfg.Plain(key[1:], value) {
+		bits |= plainBit
+	}
+	return bits, nil
 }
 
 // omission tells which values a scan need not read.

@@ -41,10 +41,11 @@ const maxAbsent = 32
 // filters reports whether the next lookup uses the filters of the last level.
 func (l *lookup) filters() bool { return l.absent.Load() >= maxAbsent/2 }
 
-// get returns the value of a key. If that is longer than longest, it returns kv.ErrFetchFull without reading the blob file.
-func (l *lookup) get(db *pebble.DB, key []byte, longest int) (value []byte, err error) {
-	if l.filters() || longest < math.MaxInt {
-		value, err = getFiltered(db, key, longest)
+// get returns the value of a key, or only its length like GetOrLength. If the value is longer than longest, it returns kv.ErrFetchFull
+// without reading the blob file.
+func (l *lookup) get(db *pebble.DB, key []byte, longest int, want need) (value []byte, length int, err error) {
+	if l.filters() || longest < math.MaxInt || want == wantLength && l.cold.is() {
+		value, length, err = getFiltered(db, key, longest, want)
 	} else {
 		value, err = get(db, key)
 	}
@@ -55,14 +56,14 @@ func (l *lookup) get(db *pebble.DB, key []byte, longest int) (value []byte, err 
 	case err == nil && absent > 0:
 		l.absent.Store(absent - 1)
 	}
-	return value, err
+	return value, length, err
 }
 
 // getFiltered is like lookup.get. It is faster than get if the key does not exist.
-func getFiltered(db pebble.Reader, key []byte, longest int) (value []byte, err error) {
+func getFiltered(db pebble.Reader, key []byte, longest int, want need) (value []byte, length int, err error) {
 	it, err := db.NewIter(&pebble.IterOptions{UseL6Filters: true})
 	if err != nil {
-		return nil, readError("get", err)
+		return nil, 0, readError("get", err)
 	}
 	buf := keyBuffers.Get().(*[]byte)
 	*buf = append(append((*buf)[:0], statePrefix), key...)
@@ -71,9 +72,13 @@ func getFiltered(db pebble.Reader, key []byte, longest int) (value []byte, err e
 	long := false
 	if found {
 		lazy := it.LazyValue()
-		long = lazy.Len() > longest
+		if want == wantLength && isPlain(&lazy) {
+			length = lazy.Len()
+		} else {
+			long = lazy.Len() > longest
+		}
 	}
-	if found && !long {
+	if found && !long && length == 0 {
 		var stored []byte
 		stored, err = it.ValueAndErr()
 		value = append(make([]byte, 0, len(stored)), stored...)
@@ -82,13 +87,13 @@ func getFiltered(db pebble.Reader, key []byte, longest int) (value []byte, err e
 		err = closeErr
 	}
 	if err != nil {
-		return nil, readError("get", err)
+		return nil, 0, readError("get", err)
 	}
 	if !found {
-		return nil, kv.ErrNotFound
+		return nil, 0, kv.ErrNotFound
 	}
 	if long {
-		return nil, kv.ErrFetchFull
+		return nil, 0, kv.ErrFetchFull
 	}
-	return value, nil
+	return value, length, nil
 }

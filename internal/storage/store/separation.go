@@ -22,8 +22,9 @@ const (
 
 // separation is the state of the blob files.
 type separation struct {
-	allowed  atomic.Bool // never becomes false again
-	rewrites blobRewrites
+	allowed    atomic.Bool // never becomes false again
+	marksPlain atomic.Bool // likewise; see MarkPlainValues
+	rewrites   blobRewrites
 }
 
 // SeparateValues makes all Writes so far durable, and then allows blob files. Releases before format 4 do not handle their damage, so

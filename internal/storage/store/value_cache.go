@@ -99,6 +99,8 @@ type cacheEntry struct {
 	next, previous *cacheEntry
 	// used is set by a hit and cleared by the hand of the clock.
 	used bool
+	// plain is set if the entry knows only that the value is plain and has size bytes (lengths.go).
+	plain bool
 }
 
 func (e *cacheEntry) cost() int64 { return int64(len(e.key)+len(e.value)) + entryCost }
@@ -106,6 +108,8 @@ func (e *cacheEntry) cost() int64 { return int64(len(e.key)+len(e.value)) + entr
 // ticket proves to insert that a value read after a miss is still current.
 type ticket struct {
 	hash, version, ranges uint64
+	// length is that of a plain value if the cache has only that, and otherwise 0.
+	length int
 }
 
 // newValueCache returns a cache of the given size in bytes. If bytes is not positive, it returns nil, which is a valid
@@ -150,7 +154,10 @@ func (c *valueCache) get(key []byte) ([]byte, ticket, bool) {
 		s.mu.Unlock()
 		return v, ticket{hash: hash}, true
 	}
-	if e := s.find(key, hash); e != nil {
+	length := 0
+	if e := s.find(key, hash); e != nil && e.plain {
+		length = e.size
+	} else if e != nil {
 		v := e.value
 		if e.size > 0 {
 			v = e.long()
@@ -163,7 +170,7 @@ func (c *valueCache) get(key []byte) ([]byte, ticket, bool) {
 		}
 	}
 	s.misses++
-	t := ticket{hash: hash, version: s.versions[stripe(hash)], ranges: c.ranges.Load()}
+	t := ticket{hash: hash, version: s.versions[stripe(hash)], ranges: c.ranges.Load(), length: length}
 	s.mu.Unlock()
 	return nil, t, false
 }
@@ -178,16 +185,15 @@ func (c *valueCache) insert(t ticket, key, value []byte) {
 	if long {
 		c.noteLong(t.hash)
 	}
-	if t.version&1 != 0 || t.ranges&1 != 0 {
-		return
-	}
 	s := c.shard(t.hash)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.versions[stripe(t.hash)] != t.version || c.ranges.Load() != t.ranges {
+	if !c.honours(t) {
 		return
 	}
-	if e := s.find(key, t.hash); e != nil {
+	if e := s.find(key, t.hash); e != nil && e.plain {
+		s.remove(e)
+	} else if e != nil {
 		if long && e.size > 0 && e.long() == nil {
 			e.reader, e.size = weak.Make(&value[0]), len(value)
 		}
@@ -206,6 +212,11 @@ func (c *valueCache) insert(t ticket, key, value []byte) {
 	}
 	s.add(e, t.hash)
 	s.shrink(e)
+}
+
+// honours reports whether no Write can have changed the key of a ticket since it was issued. The lock of its shard is held.
+func (c *valueCache) honours(t ticket) bool {
+	return t.version&1 == 0 && t.ranges&1 == 0 && c.shard(t.hash).versions[stripe(t.hash)] == t.version && c.ranges.Load() == t.ranges
 }
 
 // long returns the long value of an entry, or nil if no reader holds it any more.

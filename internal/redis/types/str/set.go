@@ -2,8 +2,11 @@ package str
 
 import (
 	"math"
+	"slices"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/eval"
+	"github.com/quorddb/quord/internal/redis/longstring"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -74,6 +77,17 @@ func Set(v eval.View, name string, key, value []byte, o *eval.SetOptions, out []
 		v.Notify(eval.ExpiredEvent, "expired", key)
 	}
 	return out
+}
+
+// allShort is eval.Spec.Replaces for a command that stores strings without conditions. A long one reuses the pieces of the old value.
+func allShort(args [][]byte) bool {
+	return !slices.ContainsFunc(args, func(word []byte) bool { return len(word) >= longstring.Long })
+}
+
+// setReplaces is eval.Spec.Replaces for SET.
+func setReplaces(args [][]byte) bool {
+	o, ok := eval.ParseSetIn(format.Newest, args[3:])
+	return ok && !o.If.Given() && !o.Get && !o.NX && !o.XX && !o.KeepTTL && allShort(args)
 }
 
 // evalMSetEX stores all values, or none if a key fails the condition.

@@ -36,7 +36,7 @@ var stringCommands = []eval.Spec{
 		Since: "1.0.0", Complexity: eval.Constant,
 		Arity: -3, Flags: eval.Write | eval.DenyOOM | eval.PlainStore, Hint: eval.SetHint, First: 1, Last: 1, Step: 1, KeyFlags: "RW access update variable_flags",
 		Arguments: []eval.Argument{eval.KeyArg, eval.ValueArg, conditionArg, eval.Optional(eval.Word("GET")), eval.Lifetime("KEEPTTL")},
-		Scope:     eval.OneRecord, Eval: evalSet, OptionFormat: eval.OptionOf(format.Strings3, setsWithLaterCondition),
+		Scope:     eval.OneRecord, Replaces: setReplaces, Eval: evalSet, OptionFormat: eval.OptionOf(format.Strings3, setsWithLaterCondition),
 	},
 	{
 		Name: "setnx", Summary: "Stores a string at a key that does not exist yet.", Since: "1.0.0", Complexity: eval.Constant,
@@ -48,13 +48,13 @@ var stringCommands = []eval.Spec{
 		Name: "setex", Summary: "Stores a string at a key for some seconds.", Since: "2.0.0", Complexity: eval.Constant,
 		ReplacedBy: "`SET` with the `EX` argument", DeprecatedSince: "2.6.12",
 		Arity: 4, Flags: eval.Write | eval.DenyOOM | eval.PlainStore, Hint: eval.SetHint, First: 1, Last: 1, Step: 1, KeyFlags: "OW update",
-		Arguments: []eval.Argument{eval.KeyArg, eval.SecondsArg, eval.ValueArg}, Scope: eval.OneRecord, Eval: evalSetEX,
+		Arguments: []eval.Argument{eval.KeyArg, eval.SecondsArg, eval.ValueArg}, Scope: eval.OneRecord, Replaces: allShort, Eval: evalSetEX,
 	},
 	{
 		Name: "psetex", Summary: "Stores a string at a key for some milliseconds.", Since: "2.6.0", Complexity: eval.Constant,
 		ReplacedBy: "`SET` with the `PX` argument", DeprecatedSince: "2.6.12",
 		Arity: 4, Flags: eval.Write | eval.DenyOOM | eval.PlainStore, Hint: eval.SetHint, First: 1, Last: 1, Step: 1, KeyFlags: "OW update",
-		Arguments: []eval.Argument{eval.KeyArg, eval.MillisArg, eval.ValueArg}, Scope: eval.OneRecord, Eval: evalPSetEX,
+		Arguments: []eval.Argument{eval.KeyArg, eval.MillisArg, eval.ValueArg}, Scope: eval.OneRecord, Replaces: allShort, Eval: evalPSetEX,
 	},
 	{
 		Name: "getset", Summary: "Stores a string at a key and returns what was there.", Since: "1.0.0", Complexity: eval.Constant,
@@ -97,7 +97,7 @@ var stringCommands = []eval.Spec{
 	{
 		Name: "mset", Summary: "Stores strings at several keys.", Since: "1.0.1", Complexity: eval.PerKey,
 		Arity: -3, Flags: eval.Write | eval.DenyOOM | eval.PlainStore, First: 1, Last: -1, Step: 2, KeyFlags: "OW update",
-		Arguments: []eval.Argument{pairsArg}, Tips: tipAll, Split: eval.All, Scope: eval.SeveralRecords, Eval: evalMSet,
+		Arguments: []eval.Argument{pairsArg}, Tips: tipAll, Split: eval.All, Scope: eval.SeveralRecords, Replaces: allShort, Eval: evalMSet,
 	},
 	{
 		Name: "msetnx", Summary: "Stores strings at several keys, if none of them exists yet.",

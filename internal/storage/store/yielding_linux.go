@@ -1,0 +1,59 @@
+package store
+
+import (
+	"errors"
+	"runtime"
+	"sync/atomic"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"golang.org/x/sys/unix"
+)
+
+// yieldingFS is the file system of the operating system, with reads that let other goroutines run while the disk works.
+//
+// A goroutine that waits in a system call keeps its processor until Go's monitor takes it away, which takes as long as a quick disk. So with few
+// processors, the others would wait with it, however many reads the disk takes at once.
+type yieldingFS struct{ vfs.FS }
+
+func yielding(fs vfs.FS) vfs.FS { return yieldingFS{fs} }
+
+// Unwrap returns the wrapped file system, for vfs.Root.
+func (fs yieldingFS) Unwrap() vfs.FS { return fs.FS }
+
+// Open implements vfs.FS.
+func (fs yieldingFS) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
+	f, err := fs.FS.Open(name, opts...)
+	if err != nil || !isDataFile(name) {
+		return f, err
+	}
+	return &yieldingFile{File: f, fd: int(f.Fd())}, nil
+}
+
+// scanGap is the distance from the end of the previous read up to which a read counts as part of a scan.
+const scanGap = 32 << 10
+
+type yieldingFile struct {
+	vfs.File
+	fd    int
+	end   atomic.Int64 // of the latest read
+	plain atomic.Bool  // the system cannot tell whether a read would wait
+}
+
+// ReadAt implements vfs.File. It leaves a scan to the system's readahead.
+func (f *yieldingFile) ReadAt(p []byte, offset int64) (int, error) {
+	gap := offset - f.end.Swap(offset+int64(len(p)))
+	if gap >= 0 && gap <= scanGap || f.plain.Load() {
+		return f.File.ReadAt(p, offset)
+	}
+	n, err := unix.Preadv2(f.fd, [][]byte{p}, offset, unix.RWF_NOWAIT)
+	switch {
+	case err == nil && n == len(p):
+		return n, nil
+	case err == nil, errors.Is(err, unix.EAGAIN):
+		_ = unix.Fadvise(f.fd, offset, int64(len(p)), unix.FADV_WILLNEED) // only some kernels have begun the read
+		runtime.Gosched()
+	case errors.Is(err, errors.ErrUnsupported), errors.Is(err, unix.EPERM):
+		f.plain.Store(true)
+	}
+	return f.File.ReadAt(p, offset)
+}
