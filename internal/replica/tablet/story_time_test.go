@@ -158,6 +158,22 @@ func TestSweepsOfFetchedKeysFollowEachOther(t *testing.T) {
 	})
 }
 
+// A search ends long before sweepLimit if each slot has few keys, also in memory. The next sweep must not wait for a tick.
+func TestASweepOfScatteredKeysAsksForMore(t *testing.T) {
+	w := grown(t, 1, 1, 1)
+	c, l := w.newClient(0), w.nodes[0]
+	l.tickAt = l.mono() + time.Hour // the test calls Sweep itself
+	for i := range scatteredSweep {
+		c.expect("+OK\r\n", "SET", key(fmt.Sprint(i)), "v", "PX", "1000")
+	}
+	w.pass(2 * time.Second)
+	l.do(func() {
+		if _, err := l.group.Sweep(l.mono()); err != nil || !l.group.clock.sweep.full {
+			t.Errorf("the sweep is the last one before the next tick: %v", err)
+		}
+	})
+}
+
 // A cluster with a few large tablets deletes expired keys as fast as one with many small ones.
 func TestALargeTabletSweepsMore(t *testing.T) {
 	const keys = (2 + maxSweepScale) * sweepLimit

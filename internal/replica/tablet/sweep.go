@@ -21,7 +21,7 @@ const (
 	// the writes have set sweepLimit expiries. A sweep of fetched keys has kept no worker waiting, so it needs less.
 	sweepRest, fetchedSweepRest = 3, 1
 	maxSweepRest                = time.Second
-	// scatteredSweep is the number of fetched keys from which a sweep counts as full. A search ends early if each slot has few.
+	// scatteredSweep is the number of keys from which a sweep counts as full. A search ends early if each slot has few.
 	scatteredSweep = sweepLimit / 8
 )
 
@@ -30,7 +30,7 @@ type sweep struct {
 	entry kv.Position // approximate
 	at    time.Duration
 	cold  bool // its keys were fetched
-	full  bool // there were at least sweepLimit keys, or as many new expiries
+	full  bool // there were at least scatteredSweep keys, or sweepLimit new expiries
 	// underWay is set until Sweep has seen that the entry is applied. The next sweep begins at restedAt or later.
 	underWay bool
 	restedAt time.Duration
@@ -90,7 +90,7 @@ func (g *Group) Sweep(now time.Duration) (more bool, err error) {
 	if g.Expire(now, keys) != request.Accepted {
 		return false, nil
 	}
-	full := max(keys.Len(), added) >= sweepLimit || cold && keys.Len() >= scatteredSweep
+	full := added >= sweepLimit || keys.Len() >= scatteredSweep
 	*s = sweep{entry: kv.Position{Index: at, Term: g.term}, at: now, cold: cold, full: full, underWay: true}
 	return true, nil
 }
