@@ -4,7 +4,6 @@ import (
 	"math"
 	"slices"
 
-	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/longstring"
 	"github.com/quorddb/quord/internal/redis/record"
@@ -84,10 +83,10 @@ func allShort(args [][]byte) bool {
 	return !slices.ContainsFunc(args, func(word []byte) bool { return len(word) >= longstring.Long })
 }
 
-// setReplaces is eval.Spec.Replaces for SET.
+// setReplaces is eval.Spec.Replaces for SET. Every option but an expiry looks at the key.
 func setReplaces(args [][]byte) bool {
-	o, ok := eval.ParseSetIn(format.Newest, args[3:])
-	return ok && !o.If.Given() && !o.Get && !o.NX && !o.XX && !o.KeepTTL && allShort(args)
+	isOption := func(unit string) bool { return eval.EqualFold(args[3], unit) }
+	return (len(args) == 3 || len(args) == 5 && slices.ContainsFunc([]string{"ex", "px", "exat", "pxat"}, isOption)) && allShort(args)
 }
 
 // evalMSetEX stores all values, or none if a key fails the condition.
