@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"go/ast"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
-	"github.com/quorddb/quord/internal/redis/history"
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 )
 
@@ -21,51 +23,51 @@ func TestTheManualListsTheRefusals(t *testing.T) {
 	checkGenerated(t, "doc/errors.md", want.String()+"\n")
 }
 
-// errorText matches the literal of an error reply, and its code.
-var errorText = regexp.MustCompile(`^"-?([A-Z]{3,}) `)
+// capitals matches a string literal whose first word could be the code of an error.
+var capitals = regexp.MustCompile("^[\"`]-?([A-Z]{3,})[ \"`]")
 
-// A program decides by the code of an error whether to try again, so the manual names every code.
+// noCodes are the words in capitals that begin a literal, but are neither codes nor in the command table. Most are keywords of search.
+var noCodes = strings.Fields(`
+	ARGV BEGUN BSON CERTIFICATE CPU DEST DIR DURATION EOF FILE GODEBUG HOST HYLL JOINED KMGT LEVEL LUA MIGRATE MODE NULL NUMBER
+	PCALL POLICY PONG POST PRIVATE REDIS REMOVED RESP SIGTERM TOKEN VALKEY YAML
+
+	ALTER APPLY AVG BATCHES CASESENSITIVE CONTAINS COSINE DIALECT DIM DISJOINT EPSILON FILTER FLAT GEO GEOFILTER GEOSHAPE GROUPBY
+	HASH HNSW INDEXEMPTY INDEXMISSING INFIELDS INKEYS INTERSECTS KNN LANGUAGE MAXIDLE MAXTEXTFIELDS MISSING NOFIELDS NOFREQS NOHL
+	NOINDEX NOOFFSETS NOSTEM NUMERIC OFFSET PARAMS PHONETIC QUANTILE REDUCE RETURN SCORE SCORER SEPARATOR SKIPINITIALSCAN SLOP
+	SORTABLE SORTBY STDDEV STOPWORDS TAG TEMPORARY TEXT TFIDF TOLIST UNF VECTOR WEIGHT WITHIN WITHSUFFIXTRIE`)
+
+// A program decides by the code of an error whether to try again, so the manual names every code. A code may reach its
+// reply through variables and functions, so every word in capitals that begins a literal counts, unless it is known to be no code.
+// The test cannot tell a code from a command of the same name, such as READONLY.
 func TestTheManualExplainsEveryErrorCode(t *testing.T) {
-	codes := map[string]bool{history.Gap: true}
-	for o := request.NotLeader; o <= request.NoQuorum; o++ {
-		codes[o.Word()] = true
+	known := slices.Concat(noCodes, regexp.MustCompile(`\w+`).FindAllString(readText(t, "doc/errors.md"), -1))
+	for _, s := range command.List() {
+		known = appendWords(known, s)
 	}
-	for _, pkg := range packages(t, "internal/front", "internal/redis", "internal/serving") {
-		for _, file := range pkg.files {
+	for _, pkg := range packages(t, "internal/base", "internal/cluster", "internal/core", "internal/front", "internal/node", "internal/redis", "internal/replica", "internal/serving") {
+		for name, file := range pkg.files {
 			for node := range ast.Preorder(file) {
-				if literal := errorLiteral(node); literal != nil && errorText.MatchString(literal.Value) {
-					codes[errorText.FindStringSubmatch(literal.Value)[1]] = true
+				literal, ok := node.(*ast.BasicLit)
+				if !ok {
+					continue
+				}
+				if word := capitals.FindStringSubmatch(literal.Value); word != nil && !slices.Contains(known, word[1]) {
+					t.Errorf("%s: doc/errors.md does not name the error %s. If that is no code, add it to noCodes", name, word[1])
 				}
 			}
 		}
 	}
-	page := readText(t, "doc/errors.md")
-	for code := range codes {
-		if !regexp.MustCompile(`\b` + code + `\b`).MatchString(page) {
-			t.Errorf("doc/errors.md does not name the error %s", code)
-		}
-	}
 }
 
-// errorLiteral returns the literal that begins the text of an error, if node calls AppendError or declares a name that begins with err.
-func errorLiteral(node ast.Node) *ast.BasicLit {
-	var text ast.Expr
-	switch node := node.(type) {
-	case *ast.CallExpr:
-		if f, ok := node.Fun.(*ast.SelectorExpr); ok && f.Sel.Name == "AppendError" && len(node.Args) == 2 {
-			text = node.Args[1]
-		}
-	case *ast.ValueSpec:
-		if len(node.Values) == 1 && strings.HasPrefix(strings.ToLower(node.Names[0].Name), "err") {
-			text = node.Values[0]
-		}
+// appendWords appends the name of a command, its options, and those of its subcommands.
+func appendWords(words []string, s *eval.Spec) []string {
+	words = append(words, strings.ToUpper(s.Name))
+	for _, sub := range s.Subcommands {
+		words = appendWords(words, sub)
 	}
-	for {
-		sum, ok := text.(*ast.BinaryExpr)
-		if !ok {
-			literal, _ := text.(*ast.BasicLit)
-			return literal
-		}
-		text = sum.X
+	for arguments := slices.Clone(s.Arguments); len(arguments) > 0; arguments = arguments[1:] {
+		words = append(words, arguments[0].Token)
+		arguments = append(arguments, arguments[0].Arguments...)
 	}
+	return words
 }
