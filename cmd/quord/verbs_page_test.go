@@ -34,11 +34,11 @@ func checkGenerated(t *testing.T, page, begin, end, want string) {
 // A user finds every verb and flag in the manual, without a binary at hand.
 func TestTheManualListsTheVerbs(t *testing.T) {
 	root := new(app).root()
-	status, _, err := root.Find([]string{"status"})
+	del, _, err := root.Find([]string{"del"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := verbsPage{status: status.Flags()}
+	p := verbsPage{usual: del.Flags()}
 	groups := append(slices.Clone(root.Groups()), &cobra.Group{Title: "Others"})
 	p.WriteString("\n| task | verbs |\n|---|---|\n")
 	for _, g := range groups {
@@ -49,7 +49,9 @@ func TestTheManualListsTheVerbs(t *testing.T) {
 		fmt.Fprintf(&p, "| %s | %s |\n", strings.TrimSuffix(g.Title, ":"), strings.Join(links, ", "))
 	}
 	p.WriteString("\n## Flags of a connection\nAll verbs that ask a node have these flags.\n")
-	p.writeFlags(p.status, p.connects)
+	p.writeFlags(p.usual, p.connects)
+	p.WriteString("\n## Other common flags\nThe first line of a verb shows whether it has these flags.\n")
+	p.writeFlags(p.usual, p.common)
 	for _, g := range groups {
 		fmt.Fprintf(&p, "\n## %s\n", strings.TrimSuffix(g.Title, ":"))
 		for _, verb := range verbsOf(root, g) {
@@ -79,29 +81,40 @@ func verbsOf(root *cobra.Command, g *cobra.Group) []*cobra.Command {
 // verbsPage collects the text of doc/verbs.md.
 type verbsPage struct {
 	strings.Builder
-	status *pflag.FlagSet // of `quord status`, which has the usual flags of a connection
+	usual *pflag.FlagSet // of `quord del`, which has all flags that the page explains once for many verbs
 }
 
 // connects reports whether f is one of the usual flags of a connection.
 func (p *verbsPage) connects(f *pflag.Flag) bool {
-	return slices.Contains([]string{"addr", "cacert", "password", "tls", "user"}, f.Name) && f.Usage == p.status.Lookup(f.Name).Usage
+	return slices.Contains([]string{"addr", "cacert", "password", "tls", "user"}, f.Name) && f.Usage == p.usual.Lookup(f.Name).Usage
+}
+
+// common reports whether f is --json or --yes with its usual meaning.
+func (p *verbsPage) common(f *pflag.Flag) bool {
+	return slices.Contains([]string{"json", "yes"}, f.Name) && f.Usage == p.usual.Lookup(f.Name).Usage
 }
 
 func (p *verbsPage) writeVerb(verb *cobra.Command) {
 	fmt.Fprintf(p, "\n### %s\n", verb.CommandPath())
 	if !verb.HasSubCommands() || verb.HasFlags() {
-		fmt.Fprintf(p, "    %s\n\n", strings.TrimSuffix(verb.UseLine(), " [flags]"))
+		fmt.Fprintf(p, "    %s", strings.TrimSuffix(verb.UseLine(), " [flags]"))
+		verb.Flags().VisitAll(func(f *pflag.Flag) {
+			if p.common(f) {
+				fmt.Fprintf(p, " [--%s]", f.Name)
+			}
+		})
+		p.WriteString("\n\n")
 	}
 	if verb.Long == "" {
 		p.writeText(verb.Short + ".")
 	} else {
-		p.writeText(verb.Long)
+		p.writeText(strings.ReplaceAll(verb.Long, aboutS3, "The files may be in [S3 storage](backup.md#s3-storage)."))
 	}
 	if verb.Name() == "serve" {
 		p.WriteString("\n[Configuration](configuration.md) has its flags.\n")
 		return
 	}
-	p.writeFlags(verb.Flags(), func(f *pflag.Flag) bool { return !f.Hidden && !p.connects(f) })
+	p.writeFlags(verb.Flags(), func(f *pflag.Flag) bool { return !f.Hidden && !p.connects(f) && !p.common(f) })
 	for _, sub := range verb.Commands() {
 		p.writeVerb(sub)
 	}

@@ -1,4 +1,4 @@
-// Package manual writes doc/commands.md: all commands with their complexity and the differences to Redis, and the commands of Redis
+// Package manual writes doc/commands.md: all commands with their differences to Redis, and the commands of Redis
 // that are missing, with the reason. It reads the command table, so that the page cannot grow old. The package is pure.
 package manual
 
@@ -15,8 +15,9 @@ const introduction = `# Commands
 Quord follows the commands, options and error texts of Redis 7.2, and has those that Redis 8.8 and Valkey 9.1 have added for the same types.
 It reports the version 7.4.0, which redis-py and Jedis require for their client-side caches.
 
-This page is generated from the command table. The notes name the differences from Redis. COMMAND DOCS returns the syntax of every command,
-and the page shows that of [Quord's own](#commands-of-quord-alone). See also the [promises](consistency.md), the [limits](limits.md#commands) and the [errors](errors.md).
+This page is generated from the command table. The notes name the differences from Redis, and [some commands are much slower](performance-collections.md#what-is-slow).
+COMMAND DOCS returns the syntax and the complexity of every command, and the page shows the syntax of [Quord's own](#commands-of-quord-alone).
+See also the [promises](consistency.md), the [limits](limits.md#commands) and the [errors](errors.md).
 `
 
 // ownGroup is the group of the commands that Redis lacks.
@@ -51,7 +52,7 @@ func Page() string {
 	var b strings.Builder
 	b.WriteString(introduction)
 	for _, t := range titles {
-		fmt.Fprintf(&b, "\n## %s\n| command | what it does | complexity | notes |\n|---|---|---|---|\n", t.title)
+		fmt.Fprintf(&b, "\n## %s\n| command | what it does | notes |\n|---|---|---|\n", t.title)
 		for _, s := range command.List() {
 			if s.Group != t.group {
 				continue
@@ -76,13 +77,9 @@ func Page() string {
 }
 
 func writeRow(b *strings.Builder, s *eval.Spec) {
-	notes := differences[s.FullName()]
-	if s.ReplacedBy != "" {
-		notes = strings.TrimSpace("Deprecated: use " + s.ReplacedBy + ". " + notes)
-	}
 	name := strings.ToUpper(strings.ReplaceAll(s.FullName(), "|", " "))
 	if s.Group == ownGroup {
 		name = strings.ReplaceAll("`"+strings.Join(forms(s), "`<br>`")+"`", "|", `\|`)
 	}
-	fmt.Fprintf(b, "| %s | %s | %s | %s |\n", name, s.Summary, strings.TrimSuffix(s.Complexity, "."), notes)
+	fmt.Fprintf(b, "| %s | %s | %s |\n", name, s.Summary, differences[s.FullName()])
 }
