@@ -17,8 +17,15 @@ var updatePage = flag.Bool("update", false, "write the generated parts of the ma
 func TestTheManualListsTheSteps(t *testing.T) {
 	const page, begin, end = "../../doc/irreversible.md", "-update writes this table -->\n", "<!-- end of the table -->"
 	want := "| verb | asks | because |\n|---|---|---|\n"
-	for _, s := range irreversible {
-		want += fmt.Sprintf("| `quord %s` | %s | %s |\n", s.verb, s.when, s.loss)
+	row := "|"
+	for i, s := range irreversible {
+		row += " `quord " + s.verb + "`"
+		if next := irreversible[i+1:]; len(next) > 0 && next[0].when == s.when && next[0].loss == s.loss {
+			row += ","
+		} else {
+			want += fmt.Sprintf("%s | %s | %s |\n", row, s.when, s.loss)
+			row = "|"
+		}
 		cmd, _, err := new(app).root().Find(strings.Fields(s.verb))
 		if err != nil || cmd.CommandPath() != "quord "+s.verb || cmd.Flags().Lookup("dry-run") == nil {
 			t.Errorf("quord %s is no verb with --dry-run", s.verb)
