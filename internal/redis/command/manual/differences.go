@@ -41,6 +41,7 @@ var differences = map[string]string{
 	"xreadgroup":        "A group's first calls with CLAIM sort the pending entries by time, 4,096 each.",
 	"xinfo|groups":      "The lag is that of Redis 8.8, but always 0 at the end of the stream. An ENTRIESREAD above the number of added entries stays until the next read.",
 	"xinfo|stream":      "Has the fields of idempotent producers only if the stream has used them, and nacked-count only above 0, because older clients refuse them. Expired messages count until later XADDs remove them.",
+	"json.set":          "[JSON documents](json.md) has the paths, and the differences of all these commands.",
 	"bf.reserve":        "The sizes and the bits are those of Redis 8, so filters move between the two. Its defaults cannot be configured.",
 	"bf.insert":         "Options cannot be abbreviated.",
 	"bf.scandump":       "A chunk has up to 1 MiB.",

@@ -16,15 +16,18 @@ Quord follows the commands, options and error texts of Redis 7.2, and has those 
 It reports the version 7.4.0, which redis-py and Jedis require for their client-side caches.
 
 This page is generated from the command table. The notes name the differences from Redis, and [some commands are much slower](performance-collections.md#what-is-slow).
-COMMAND DOCS returns the syntax and the complexity of every command, and the page shows the syntax of [Quord's own](#commands-of-quord-alone).
+COMMAND DOCS returns the purpose, syntax and complexity of every command. The page shows the syntax of [Quord's own](#commands-of-quord-alone).
 See also the [promises](consistency.md), the [limits](limits.md#commands) and the [errors](errors.md).
 `
 
 // ownGroup is the group of the commands that Redis lacks.
 const ownGroup = "module"
 
-// titles names the groups of the command table, in the order of the page.
-var titles = []struct{ group, title string }{
+// section is a group of the command table, with its heading.
+type section struct{ group, title string }
+
+// typeSections are the groups of the types of values. Their commands do what Redis documents, so the page only names them.
+var typeSections = []section{
 	{"string", "Strings"},
 	{"hash", "Hashes"},
 	{"list", "Lists"},
@@ -36,6 +39,10 @@ var titles = []struct{ group, title string }{
 	{"hyperloglog", "HyperLogLogs"},
 	{"bitmap", "Bitmaps"},
 	{"bf", "Bloom filters"},
+}
+
+// otherSections follow typeSections. The page describes each of their commands, because its meaning in a cluster is not obvious.
+var otherSections = []section{
 	{"search", "Search"},
 	{"generic", "Keys"},
 	{"transactions", "Transactions"},
@@ -51,21 +58,11 @@ var titles = []struct{ group, title string }{
 func Page() string {
 	var b strings.Builder
 	b.WriteString(introduction)
-	for _, t := range titles {
-		fmt.Fprintf(&b, "\n## %s\n| command | what it does | notes |\n|---|---|---|\n", t.title)
-		for _, s := range command.List() {
-			if s.Group != t.group {
-				continue
-			}
-			if len(s.Subcommands) == 0 {
-				writeRow(&b, s)
-			}
-			for _, sub := range s.Subcommands {
-				if sub.Name != "help" {
-					writeRow(&b, sub)
-				}
-			}
-		}
+	for _, s := range typeSections {
+		writeNames(&b, s)
+	}
+	for _, s := range otherSections {
+		writeTable(&b, s)
 	}
 	b.WriteString("\n## Missing\n| commands of Valkey 9.1 | reason |\n|---|---|\n")
 	for _, m := range missing {
@@ -76,10 +73,48 @@ func Page() string {
 	return b.String()
 }
 
-func writeRow(b *strings.Builder, s *eval.Spec) {
-	name := strings.ToUpper(strings.ReplaceAll(s.FullName(), "|", " "))
-	if s.Group == ownGroup {
-		name = strings.ReplaceAll("`"+strings.Join(forms(s), "`<br>`")+"`", "|", `\|`)
+// commands returns the commands of the section. Subcommands other than HELP take the place of their command.
+func (s section) commands() (all []*eval.Spec) {
+	for _, c := range command.List() {
+		if c.Group != s.group {
+			continue
+		}
+		if len(c.Subcommands) == 0 {
+			all = append(all, c)
+		}
+		for _, sub := range c.Subcommands {
+			if sub.Name != "help" {
+				all = append(all, sub)
+			}
+		}
 	}
-	fmt.Fprintf(b, "| %s | %s | %s |\n", name, s.Summary, differences[s.FullName()])
+	return all
+}
+
+// writeNames writes the names of a section's commands, and then their differences from Redis.
+func writeNames(b *strings.Builder, s section) {
+	var names []string
+	var notes strings.Builder
+	for _, c := range s.commands() {
+		names = append(names, c.FullName())
+		if note, ok := differences[c.FullName()]; ok {
+			fmt.Fprintf(&notes, "| %s | %s |\n", shown([]string{c.FullName()}), note)
+		}
+	}
+	fmt.Fprintf(b, "\n## %s\n%s.\n", s.title, shown(names))
+	if notes.Len() > 0 {
+		fmt.Fprintf(b, "\n| command | notes |\n|---|---|\n%s", &notes)
+	}
+}
+
+// writeTable writes a row for each command of a section.
+func writeTable(b *strings.Builder, s section) {
+	fmt.Fprintf(b, "\n## %s\n| command | what it does | notes |\n|---|---|---|\n", s.title)
+	for _, c := range s.commands() {
+		name := shown([]string{c.FullName()})
+		if s.group == ownGroup {
+			name = strings.ReplaceAll("`"+strings.Join(forms(c), "`<br>`")+"`", "|", `\|`)
+		}
+		fmt.Fprintf(b, "| %s | %s | %s |\n", name, c.Summary, differences[c.FullName()])
+	}
 }

@@ -70,8 +70,8 @@ func TestNotesConcernTheCommandsThatExist(t *testing.T) {
 			}
 		}
 	}
-	for _, title := range titles {
-		delete(groups, title.group)
+	for _, s := range slices.Concat(typeSections, otherSections) {
+		delete(groups, s.group)
 	}
 	if len(groups) > 0 {
 		t.Errorf("the page lacks the groups %v", groups)
