@@ -38,7 +38,7 @@ func (a *app) caRotate() *cobra.Command {
 		Long: "Add a new authority, and print both certificates. The old one still signs. When all clients have both, --finish lets the\n" +
 			"new one sign and drops the old one. Open connections stay.",
 		Example: "  quord ca rotate > both.pem          give this file to all clients\n" +
-			"  quord ca rotate --finish > ca.pem   then this one, so that they trust the old authority no more",
+			"  quord ca rotate --finish > new.pem  then this one, so that they trust the old authority no more",
 		Args: args(cobra.NoArgs),
 	}
 	t := a.targetFlags(cmd)
