@@ -194,8 +194,10 @@ func HasElements(b []byte) bool { return len(b) > 1 && b[1]&flagElements != 0 }
 // HasExpiry reports whether an encoded record has an expiry. It does not verify the checksum.
 func HasExpiry(b []byte) bool { return len(b) > 1 && b[1]&flagExpiry != 0 }
 
-// IsPlainString reports whether an encoded record is a string without any optional field. It does not verify the checksum.
-func IsPlainString(b []byte) bool { return len(b) >= plainBytes && Kind(b[0]) == String && b[1] == 0 }
+// IsPlainString reports whether an encoded record is a string without an expiry and without pieces. It does not verify the checksum.
+func IsPlainString(b []byte) bool {
+	return len(b) >= plainBytes && Kind(b[0]) == String && b[1]&^(flagMoment|flagChange) == 0
+}
 
 // plainBytes is the size of a record without a value and without optional fields.
 const plainBytes = 2 + 8 + 4

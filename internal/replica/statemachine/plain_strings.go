@@ -12,8 +12,8 @@ import (
 // maxPlainBytes bounds the record of a plain string.
 const maxPlainBytes = longstring.Long
 
-// IsPlainString reports whether a stored pair is the record of a string with nothing but its version and its value. Tables keep the
-// result, so it must never become false for a pair.
+// IsPlainString reports whether a stored pair is the record of a string without an expiry and without pieces. Tables keep the
+// result, so every later release must be able to replace such a record unread.
 func IsPlainString(key, value []byte) bool {
 	area, _, ok := record.AreaOf(key)
 	return ok && area == record.Head && len(value) <= maxPlainBytes && record.IsPlainString(value)
@@ -22,8 +22,8 @@ func IsPlainString(key, value []byte) bool {
 // blank stands in for the values that are not read.
 var blank [maxPlainBytes]byte
 
-// replaced is like stored for a record that is about to be replaced. For a plain string, it may return a record without the version, whose
-// value has only the right length.
+// replaced is like stored for a record that is about to be replaced. For a plain string, it may return a record that has only the right
+// kind and size.
 func (v *writeView) replaced(key []byte) (record.Record, bool) { return v.storedAs(key, !v.unwatched) }
 
 // standIn makes l the lookup of a plain string whose record has a length.

@@ -7,6 +7,8 @@ import (
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/eval"
+	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/storage/kv"
 	"github.com/quorddb/quord/internal/storage/store/memstore"
@@ -48,15 +50,17 @@ func TestALengthChangesNoResult(t *testing.T) {
 			commands := rapid.SliceOfN(rapid.Custom(drawStringCommand), 1, 4).Draw(t, "commands")
 			limits := rapid.SliceOfN(rapid.SampledFrom([]int{maxCommandBytes, maxCommandBytes, 1, 3000}), 4, 4).Draw(t, "limits")
 			unwatched := rapid.IntRange(0, 5).Draw(t, "unwatched") == 0
+			moment := rapid.SampledFrom([]record.Moment{{}, {Moves: 1, Position: 300}}).Draw(t, "moment")
 			var results [2]string
 			for i, store := range stores {
-				m := &ApplyContext{Tx: &Tx{store: store}, Index: 1 + index, Time: someTime + int64(index), MaxValue: 1 << 20, Format: rules}
+				m := &ApplyContext{Tx: &Tx{store: store}, Index: 1 + index, Time: someTime + int64(index), MaxValue: 1 << 20, Format: rules, Notify: ^eval.EventClasses(0)}
 				v := NewData(slot.All).newWriteView(m)
+				v.moment, v.change = moment, moment.Position
 				for j := range commands {
 					m.Tx.maxCommand, v.unwatched = limits[j], unwatched
 					results[i] += fmt.Sprintf("%.200q, work %d; ", v.evaluateAt(&commands[j], m.Time), v.work)
 				}
-				results[i] += fmt.Sprintf("sizes %v, changes %x, error %v", m.Sizes, m.Tx.checksum(0, 0), m.Tx.err)
+				results[i] += fmt.Sprintf("sizes %v, events %v, changes %x, error %v", m.Sizes, m.Events, m.Tx.checksum(0, 0), m.Tx.err)
 				if _, err := store.Apply(&kv.Write{State: m.Tx.ops}, false); err != nil {
 					t.Fatal(err)
 				}
@@ -68,5 +72,23 @@ func TestALengthChangesNoResult(t *testing.T) {
 	})
 	if lengths == 0 {
 		t.Error("no write has asked for a length")
+	}
+}
+
+// After the first move of any keys, each record has a moment. That must not end the use of lengths in the whole cluster.
+func TestAStringWithAMomentIsPlain(t *testing.T) {
+	key := record.AppendKey(nil, 0, 0, []byte("k"))
+	for _, c := range []struct {
+		record.Record
+		plain bool
+	}{
+		{record.Record{Kind: record.String, Moves: 1, Written: 2, Change: 3}, true},
+		{record.Record{Kind: record.String, ExpireAt: 1}, false},
+		{record.Record{Kind: record.String, Elements: record.Elements{Number: 1}}, false},
+		{record.Record{Kind: record.Hash}, false},
+	} {
+		if IsPlainString(key, c.Append(nil, key)) != c.plain {
+			t.Errorf("%+v counts as plain: %v", c.Record, !c.plain)
+		}
 	}
 }

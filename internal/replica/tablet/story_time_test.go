@@ -159,7 +159,7 @@ func TestSweepsOfFetchedKeysFollowEachOther(t *testing.T) {
 }
 
 // A search ends long before sweepLimit if each slot has few keys, also in memory. The next sweep must not wait for a tick.
-func TestASweepOfScatteredKeysAsksForMore(t *testing.T) {
+func TestASweepOfScatteredKeysCountsAsFull(t *testing.T) {
 	w := grown(t, 1, 1, 1)
 	c, l := w.newClient(0), w.nodes[0]
 	l.tickAt = l.mono() + time.Hour // the test calls Sweep itself

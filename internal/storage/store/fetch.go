@@ -11,7 +11,7 @@ var _, _ kv.Fetcher = (*Store)(nil), (*snapshot)(nil)
 
 // coldness tells whether lookups wait for the disk often enough to fetch keys ahead. Each such lookup raises it, and all others lower
 // it. So the store is cold while more than one in 32 lookups in Pebble waits, and more than one in a thousand of all keys. A store
-// without reads stays as it is. Concurrent reads may lose changes.
+// without reads stays as it is, and so does one that only finds lengths quickly. Concurrent reads may lose changes.
 type coldness struct{ points atomic.Int32 }
 
 const (

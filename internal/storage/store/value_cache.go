@@ -19,7 +19,8 @@ import (
 //
 // The cache must not return a value older than one that was visible before the read began. This follows from:
 //
-// Invariant: the cache holds the value that Pebble has for a key, or will have when the running checkpoint has committed.
+// Invariant: the cache holds the value that Pebble has for a key, or will have when the running checkpoint has committed. Of a plain value,
+// it may hold only the length.
 //
 // Writer (one at a time: a checkpoint). update replaces the value of each key that it writes, under the lock of its shard, and makes
 // the version of the key's stripe odd. Then Pebble commits. Then end makes the versions even. A new value may show before the commit,
