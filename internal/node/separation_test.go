@@ -6,7 +6,30 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
+
+// The tables of a new cluster mark plain strings, so that SET need not read a cold one.
+func TestPlainStringsAreMarked(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t)
+	m.start("--init")
+	stored := record.AppendKey(nil, 0, slot.Of([]byte("key")), []byte("key"))
+	eventually(t, "a fetch finds only the length", func() (err error) {
+		m.client().must("+OK", "SET", "key", strings.Repeat("long", 500))
+		m.stop()
+		m.start()
+		length := 0
+		m.node.store.Fetch(1, func(state kv.Reader, _ int) { _, length, err = kv.GetOrLength(state, stored) })
+		if length == 0 {
+			return errors.Join(err, errors.New("it has read the value"))
+		}
+		return nil
+	})
+}
 
 // A new cluster keeps long values in blob files, and needs none of them to start. A restart mends those that were found damaged.
 func TestLongValuesGoToBlobFiles(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 	"github.com/quorddb/quord/test/workload"
 )
 
-// The group release shows whether a node has become worse than the last release, in what the other groups do not measure.
+// The group release shows whether a node has become worse than the last release.
 
 const (
 	lastRelease = cluster.LastRelease
@@ -59,6 +59,8 @@ func rates(loads ...load) (all []figure) {
 }
 
 var settings = []setting{
+	{"warm data", func(_ options, q *quord) system { return q }, rates(load{"GET", 1}, load{"GET", 16}, load{"SET", 1}, load{"SET", 16})},
+	{"BullMQ", func(_ options, q *quord) system { return driven{q, &q.resp, bullMQ{}} }, rates(jobLoads...)},
 	{
 		"idle", func(_ options, q *quord) system { return idleNode{q} },
 		[]figure{{nothing, "us of CPU a second", func(m measurement) float64 { return m.idleCPU }, true}},
