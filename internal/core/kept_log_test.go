@@ -101,6 +101,58 @@ func TestAnAbsentNodeGetsOnlyWhatItMissed(t *testing.T) {
 	a.mustKeep(0, 3, a.nodes...) // although nobody writes
 }
 
+// crashLongAfterACheckpoint lets the absent node miss 4 MiB. Then both others crash, and find 16 MiB of log on their disks.
+func (a absence) crashLongAfterACheckpoint() {
+	a.t.Helper()
+	a.copiesAtReturn()
+	write := func(mib int) { // in few entries, because the store takes a checkpoint after some number of them
+		for i := range mib {
+			var sets [][]string
+			for j := range 8 {
+				sets = append(sets, []string{"SET", fmt.Sprint("key:", 8*i+j), strings.Repeat("w", 128<<10)})
+			}
+			a.answered(time.Second, a.leader.AskAll(nil, sets))
+			a.run(50 * time.Millisecond)
+		}
+	}
+	survivors := []*sim.Machine{a.leader, a.follower}
+	for _, n := range survivors {
+		n.Memory().Checkpoint()
+	}
+	write(12)
+	a.absent.Kill()
+	write(4)
+	for _, n := range survivors {
+		n.Kill()
+	}
+	for _, n := range survivors {
+		n.Start()
+	}
+	a.run(3 * time.Second)
+}
+
+// A crash undoes truncations, and no survivor remembers the floor. The entries that return must not cost the absent node its log.
+func TestTheKeptLogOutlastsACrashOfAllReplicas(t *testing.T) {
+	a := newAbsence(t)
+	a.crashLongAfterACheckpoint()
+	a.overwrite(3)
+	a.mustKeep(7, 11, a.leader, a.follower)
+	if copies := a.copiesAtReturn(); copies > 0 {
+		t.Errorf("the node gets %d snapshots", copies)
+	}
+}
+
+// After the crash no replica knows the floor. A log that has become too short for the absent node must still leave the disks.
+func TestTheKeptLogHasABoundAfterACrash(t *testing.T) {
+	a := newAbsence(t)
+	a.crashLongAfterACheckpoint()
+	a.overwrite(12)
+	leader := a.Leader(0)
+	a.mustKeep(0, 11, leader)
+	a.mustKeep(0, 3, slices.DeleteFunc([]*sim.Machine{a.leader, a.follower}, func(n *sim.Machine) bool { return n == leader })...)
+	a.mustReport("40 MiB of a copy of tablet 0")
+}
+
 // A leader that has restarted knows only the start of its own log. That must not make a follower with a shorter log give it up.
 func TestALowFloorTakesNoLogFromAFollower(t *testing.T) {
 	a := newAbsence(t)

@@ -136,7 +136,7 @@ func open(cfg Config, stored kv.Group, h *head, replica uint64, now time.Duratio
 		applier:   cfg.newApplier(&h.state),
 		waiting:   map[waitKey]Waiter{},
 		fetches:   fetches{ready: stored.Last, begun: stored.Last},
-		retention: retention{truncateAt: truncateThreshold, opened: h.applied.Index, floor: floor{index: stored.Start.Index}},
+		retention: retention{truncateAt: truncateThreshold, opened: h.applied.Index, floor: floor{index: stored.Start.Index, found: stored.Last}},
 	}
 	if stored.Last < h.applied.Index {
 		return nil, fmt.Errorf("tablet %d: the log ends at %d, before the applied entry %d: the data directory has lost writes",

@@ -15,6 +15,9 @@ import (
 // brings that to the followers. A replica truncates no entry after the floor that it knows, and begins with the start of its log. So a lost
 // message, a restart or a split make it keep more, not less. A leader of an older version sends no floor: its followers keep their logs up
 // to the bound, once. A wrong floor costs a copy or disk space, never data.
+//
+// The floor is not stored, and a crash undoes truncations. So the log that a replica finds on disk may begin long before the real floor.
+// At the bound, the replica therefore drops only the oldest entries. Once all entries from before its start are dropped, it gives up the log.
 
 const (
 	// keptShare is the part of a tablet's size that the entries after the floor may take.
@@ -27,6 +30,8 @@ const (
 // floor is a replica's knowledge of the entries that the voters have.
 type floor struct {
 	index uint64
+	// found is the end of the log when this replica was opened.
+	found uint64
 	// inherited is the floor when this replica became the leader of term. A voter that has not answered since is assumed to have that much.
 	inherited, term uint64
 	// size is the largest size of the tablet since a voter began to lag. So a split does not halve the log that is kept.
@@ -85,7 +90,7 @@ func (k KeptLog) Survey() (index uint64, lags []Lag) {
 		}
 		has := pr.Match
 		if has == 0 && r.Role.Votes() {
-			has = f.inherited
+			has = k.assumed(f.inherited)
 		}
 		if has == 0 && !r.Role.Votes() || has < g.log.start.Index {
 			lags = append(lags, Lag{Node: r.Node, Bytes: uint64(g.head.state.Sizes.Bytes.Total()), Copy: true})
@@ -135,19 +140,26 @@ func (k KeptLog) Trim() bool {
 
 func (g *Group) diskLow() bool { return g.cfg.DiskLow != nil && g.cfg.DiskLow() }
 
+// assumed returns a floor, or the start of the log if that has passed the floor and is still among the entries found on disk.
+func (k KeptLog) assumed(floor uint64) uint64 {
+	return max(floor, min(k.g.log.start.Index, k.g.retention.floor.found))
+}
+
 // limit returns the index up to which the log may be truncated, at most to.
 func (k KeptLog) limit(to uint64) uint64 {
 	g, f := k.g, &k.g.retention.floor
-	size := uint64(g.head.state.Sizes.Bytes.Total())
-	if f.index >= to || f.index < g.log.start.Index {
+	size, from := uint64(g.head.state.Sizes.Bytes.Total()), k.assumed(f.index)
+	if from >= to || from < g.log.start.Index {
 		f.size = size
 		return to
 	}
 	f.size = max(f.size, size)
-	if k.bytesAfter(f.index) > min(f.size/keptShare, size) || g.diskLow() {
+	fits := func(index uint64) bool { return k.bytesAfter(index) <= min(f.size/keptShare, size) }
+	last := min(max(from, f.found), to)
+	if !fits(last) || g.diskLow() {
 		return to
 	}
-	return f.index
+	return from + uint64(sort.Search(int(last-from), func(i int) bool { return fits(from + uint64(i)) }))
 }
 
 // bytesAfter returns about the size of the applied entries after an index of the log.
