@@ -84,6 +84,15 @@ func (v routerView) LookUp(t uint32) bool {
 	return ok
 }
 
+func (v routerView) FirstTarget(t uint32) (first ident.NodeID) {
+	if placed := v.core.balance.placement; placed != nil && t != System {
+		if targets := placed.Targets(t); len(targets) > 0 {
+			first = targets[0]
+		}
+	}
+	return first
+}
+
 // endReplicaLookup passes the ring's answer to the router. It returns false if LookUp did not start the lookup.
 func (c *Core) endReplicaLookup(res *ring.Result) bool {
 	t, ok := c.lookups[res.Ticket]

@@ -56,6 +56,8 @@ type Tablets interface {
 	// LookUp asks the ring for the replicas of a tablet. If it returns true, Router.LookedUp receives the answer,
 	// possibly before LookUp returns.
 	LookUp(tablet uint32) bool
+	// FirstTarget returns the node that should lead a tablet according to the placement, or zero if that is not known yet.
+	FirstTarget(tablet uint32) ident.NodeID
 	// Name returns the name of a tablet in messages.
 	Name(tablet uint32) string
 }

@@ -25,6 +25,7 @@ type node struct {
 	down    []ident.NodeID
 	replica Replica
 	lookups int
+	first   ident.NodeID    // target
 	served  []tablet.Waiter // the requests that the node's own replica has
 	outcome request.Outcome // of the next requests to that replica
 	end     uint16          // of the last split
@@ -54,6 +55,8 @@ func (n *node) LookUp(uint32) bool {
 	n.lookups++
 	return true
 }
+
+func (n *node) FirstTarget(uint32) ident.NodeID { return n.first }
 
 func (n *node) Moved(_ uint32, end uint16, _ *slot.Layout) { n.end = end }
 
@@ -176,6 +179,21 @@ func TestRingNamesTheReplicas(t *testing.T) {
 	n.submit(false)
 	if n.lookups != 1 || len(n.take()) > 0 {
 		t.Fatalf("%d lookups, and a node was asked before the answer", n.lookups)
+	}
+	n.LookedUp(0, []ident.NodeID{c})
+	n.pass(firstBackoff)
+	n.asks(c)
+}
+
+// The first request of a node to a tablet must not wait for the ring, which may be slow after a join. If the first target has no replica,
+// the ring's answer still leads to one.
+func TestTheFirstTargetIsAskedAtOnce(t *testing.T) {
+	n := newNode(t, 1)
+	n.first = b
+	n.submit(true)
+	n.HandleResponse(b, &wire.Response{ID: n.asks(b).ID, Outcome: request.NotLeader})
+	if n.lookups != 1 {
+		t.Fatalf("%d lookups, want 1", n.lookups)
 	}
 	n.LookedUp(0, []ident.NodeID{c})
 	n.pass(firstBackoff)

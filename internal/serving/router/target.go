@@ -133,6 +133,9 @@ func (r *Router) chooseNode(q *pendingRequest, replica *Replica) ident.NodeID {
 	add(t.replicas)
 	if len(list) == 0 {
 		r.lookUp(t)
+		if first := r.tablets.FirstTarget(t.tablet); q.rotation == 1 && !first.IsZero() && first != r.cfg.Self && r.members.Live(first) {
+			return first // it usually leads, so the request need not wait for the ring
+		}
 		if q.rotation <= 2 {
 			return ident.NodeID{} // wait for the ring's answer first
 		}
