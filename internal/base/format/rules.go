@@ -15,6 +15,7 @@ var (
 	PopsAmongWrites = define(five, "BLPOP and its relatives share a log entry with the other writes of their pipeline while they find data.")
 	PlainStrings    = define(five, "Tables mark the strings that have no expiry, so SET replaces a cold one without reading its value.")
 	LeaderZones     = define(five, "`quord set leader-zones` keeps the leaders in some zones.")
+	KeptResults     = define(five, "A tablet stores the long reply of GETDEL, INCRBYFLOAT or a pop for a retry, even if the key has the same value. Before, a later change of the key made all writes of that log entry UNCERTAIN.")
 )
 
 // The rules of format 4.

@@ -23,7 +23,8 @@ import (
 //
 // A version identifies one value of a key, because each entry writes records with its own index as the version. If
 // the key has been written since, the retry is told that its outcome is unknown. It is never applied again, and never
-// answered with a later value.
+// answered with a later value. From format 5 on, only a command that RepliesWithValue gets a reference. The router does not merge
+// it with the writes of other clients.
 //
 // A result of more than maxResult bytes is stored without replies, because a snapshot could not carry it. See LongResult.
 
@@ -130,6 +131,9 @@ func (a *Applier) encodeResult(commands []request.Command, replies [][]byte) []b
 func (a *Applier) valueReference(cmd request.Command, reply []byte) (key []byte, version uint64, ok bool) {
 	spec := cmd.Spec
 	if spec == nil || spec.Scope != eval.OneRecord || spec.First == 0 || reply[0] != '$' {
+		return nil, 0, false
+	}
+	if a.state.Format().Has(format.KeptResults) && !cmd.RepliesWithValue() {
 		return nil, 0, false
 	}
 	first := cmd.Args[spec.First]

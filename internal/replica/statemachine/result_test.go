@@ -2,9 +2,11 @@ package statemachine
 
 import (
 	"bytes"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/request"
 )
 
@@ -27,5 +29,32 @@ func TestALongResultIsNotStored(t *testing.T) {
 	}
 	if got := p.apply(Entry{Kind: Write, ID: RequestID{Number: 2}, Commands: []request.Command{words("INCR", "n")}}); string(got.Replies[0]) != ":2\r\n" {
 		t.Errorf("the next INCR replies %q", got.Replies[0])
+	}
+}
+
+// The router merges these writes with those of other clients. If a later change of the key took the result of the entry, all these clients
+// would get UNCERTAIN after a lost answer.
+func TestOnlyWritesThatStayApartLoseTheirResult(t *testing.T) {
+	long := strings.Repeat("7", longReply)
+	set := "SET k " + long
+	for _, lines := range [][]string{
+		{set, "GETDEL k", set},
+		{"RPUSH k " + long, "LPOP k", set},
+		{"SADD k " + long, "SPOP k", set},
+		{"INCRBYFLOAT k 1e4500"},
+	} {
+		for f, want := range map[format.Number]request.Outcome{format.KeptResults.Since - 1: request.Forgotten, format.KeptResults.Since: request.Done} {
+			p := newPart(t)
+			p.state.raised = f
+			e := Entry{Kind: Write, ID: RequestID{Number: 1}}
+			for _, line := range lines {
+				e.Commands = append(e.Commands, commandOf(line))
+			}
+			first := p.apply(e)
+			p.apply(Entry{Kind: Write, ID: RequestID{Number: 2}, Commands: []request.Command{words("DEL", "k")}})
+			if again := p.apply(e); again.Outcome != want || want == request.Done && !equal(again.Replies, first.Replies) {
+				t.Errorf("format %d: the retry of %.20q ends with %v and %.20q, want %v", f, lines, again.Outcome, again.Replies, want)
+			}
+		}
 	}
 }
