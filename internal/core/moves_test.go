@@ -139,10 +139,15 @@ func (w *world) beginMove(n *sim.Machine, begin registry.BeginMove) mover.Survey
 	return s
 }
 
-func (w *world) holdMovers(held bool) {
+// setMovers holds the movers of all nodes, or lets them go on.
+func (w *world) setMovers(held bool) {
 	for _, n := range w.Running() {
 		n.Do(func(c *core.Core) { core.HoldMover(c, held) })
 	}
+}
+
+func (w *world) holdMovers(held bool) {
+	w.setMovers(held)
 	w.run(50 * time.Millisecond)
 }
 

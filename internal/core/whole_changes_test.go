@@ -17,6 +17,7 @@ import (
 	"github.com/quorddb/quord/internal/serving/allkeys"
 	"github.com/quorddb/quord/internal/serving/definitions"
 	"github.com/quorddb/quord/internal/serving/fanout"
+	"github.com/quorddb/quord/internal/serving/pipeline"
 	"github.com/quorddb/quord/internal/sim"
 )
 
@@ -26,6 +27,8 @@ type wholeState struct {
 	library string      // the body of its function; empty without one
 	indexed bool
 }
+
+func (s wholeState) equal(o wholeState) bool { return fmt.Sprint(s) == fmt.Sprint(o) }
 
 // wholeChange is a command on all tablets, with its effect.
 type wholeChange struct {
@@ -69,6 +72,15 @@ func wholeChanges(s wholeState, round int) []wholeChange {
 	}
 }
 
+// isFailure reports whether a reply may be the effect of a fault.
+func isFailure(reply string) bool { return isRefusal(reply) || isUncertain(reply) }
+
+func isRefusal(reply string) bool { return pipeline.Repeatable([]byte(reply)) }
+
+func isUncertain(reply string) bool {
+	return strings.HasPrefix(reply, "-UNCERTAIN ") || strings.HasPrefix(reply, "(the ") // connection broke
+}
+
 // wantEverywhere checks that all tablets give the same reply to a read, and returns that.
 func (w *restlessWorld) wantEverywhere(args [][]byte) (reply string) {
 	var replies []string
@@ -89,16 +101,21 @@ func (w *restlessWorld) wantEverywhere(args [][]byte) (reply string) {
 	return replies[0]
 }
 
+func (w *restlessWorld) library() string {
+	return regexp.MustCompile(`return \d+`).FindString(w.wantEverywhere(command.GetLibraries()))
+}
+
 func (w *restlessWorld) wholeState() wholeState {
 	return wholeState{
 		keys:    [2][]string{w.keysOf(0), w.keysOf(1)},
-		library: regexp.MustCompile(`return \d+`).FindString(w.wantEverywhere(command.GetLibraries())),
+		library: w.library(),
 		indexed: strings.Contains(w.wantEverywhere(command.GetIndexes()), "doc:"),
 	}
 }
 
-// disturbed executes a command while a tablet is split, a leader fails, or its own node fails. It returns the reply.
-func (w *restlessWorld) disturbed(attempt uint32, command func(*fanout.Client) error) string {
+// disturbed executes a command while a tablet is split, a leader fails, or its own node fails. It returns the reply. Other clients may
+// send their commands at the same moment.
+func (w *restlessWorld) disturbed(attempt uint32, command func(*fanout.Client) error, others ...func()) string {
 	fault := w.rng.IntN(4)
 	if fault == 0 {
 		w.splitAny()
@@ -106,6 +123,9 @@ func (w *restlessWorld) disturbed(attempt uint32, command func(*fanout.Client) e
 	}
 	n := w.anyNode()
 	c := n.Execute(attempt, command)
+	for _, send := range others {
+		send()
+	}
 	switch w.run(time.Duration(w.rng.IntN(10_000)) * time.Microsecond); fault {
 	case 1:
 		w.failLeader()
@@ -158,10 +178,33 @@ func TestChangesOfAllTabletsAreWhole(t *testing.T) {
 				w.repeat(beginning("job", &attempt))
 			}
 			got := w.wholeState()
-			if !slices.ContainsFunc(allowed, func(s wholeState) bool { return fmt.Sprint(s) == fmt.Sprint(got) }) {
+			if !slices.ContainsFunc(allowed, got.equal) {
 				t.Fatalf("seed %d: %s answers %q, and leaves\n%v, want one of\n%v", seed, change.name, reply, got, allowed)
 			}
 		}
+	}
+}
+
+// wantCalls calls a script in every tablet, and checks the beginning of each reply. The tablets keep copies of its text.
+func (w *restlessWorld) wantCalls(name []byte, want string) {
+	w.t.Helper()
+	var calls [][]string
+	for slots, i := w.anyNode().Core().Slots(), 0; len(calls) < slots.Len(); i++ {
+		if key := fmt.Sprint(i); slots.TabletOf(0, []byte(key)) == slots.At(len(calls)).Tablet() {
+			calls = append(calls, []string{"EVALSHA", string(name), "1", key})
+		}
+	}
+	for {
+		q := w.anyNode().Plan(calls)
+		q.Send()
+		w.await(q.Over)
+		if q.Replies != nil && !slices.ContainsFunc(q.Replies, isFailure) {
+			if slices.ContainsFunc(q.Replies, func(reply string) bool { return !strings.HasPrefix(reply, want) }) {
+				w.t.Fatalf("the tablets answer EVALSHA with %q, want %q", q.Replies, want)
+			}
+			return
+		}
+		w.outlastRequests() // a late copy of the text would survive the next flush
 	}
 }
 
@@ -188,6 +231,7 @@ func TestScriptsStayUntilTheyAreFlushed(t *testing.T) {
 			}) == "+OK\r\n" {
 				names = append(names, name)
 				wantKnown(1)
+				w.wantCalls(name, fmt.Sprintf(":%d\r\n", round))
 			}
 			if round%8 < 7 {
 				continue
@@ -196,6 +240,9 @@ func TestScriptsStayUntilTheyAreFlushed(t *testing.T) {
 				w.outlastRequests() // a late flush would remove the next scripts
 			}
 			wantKnown(0)
+			for _, name := range names {
+				w.wantCalls(name, "-NOSCRIPT")
+			}
 			names = nil
 		}
 	}
