@@ -101,7 +101,7 @@ func TestAnAbsentNodeGetsOnlyWhatItMissed(t *testing.T) {
 	a.mustKeep(0, 3, a.nodes...) // although nobody writes
 }
 
-// crashLongAfterACheckpoint lets the absent node miss 4 MiB. Then both others crash, and find 16 MiB of log on their disks.
+// crashLongAfterACheckpoint lets the absent node miss 7 MiB. Then both others crash, and find 16 MiB of log on their disks.
 func (a absence) crashLongAfterACheckpoint() {
 	a.t.Helper()
 	a.copiesAtReturn()
@@ -119,9 +119,9 @@ func (a absence) crashLongAfterACheckpoint() {
 	for _, n := range survivors {
 		n.Memory().Checkpoint()
 	}
-	write(12)
+	write(9)
 	a.absent.Kill()
-	write(4)
+	write(7)
 	for _, n := range survivors {
 		n.Kill()
 	}
@@ -135,8 +135,8 @@ func (a absence) crashLongAfterACheckpoint() {
 func TestTheKeptLogOutlastsACrashOfAllReplicas(t *testing.T) {
 	a := newAbsence(t)
 	a.crashLongAfterACheckpoint()
-	a.overwrite(3)
-	a.mustKeep(7, 11, a.leader, a.follower)
+	a.overwrite(1)
+	a.mustKeep(8, 11, a.leader, a.follower)
 	if copies := a.copiesAtReturn(); copies > 0 {
 		t.Errorf("the node gets %d snapshots", copies)
 	}
