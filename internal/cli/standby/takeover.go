@@ -46,18 +46,22 @@ var errTakeover = errors.New("`quord standby promote` is reading the archive in 
 // yieldToTakeover returns errTakeover while a promotion reads the archive. It removes the message of one that has died.
 func yieldToTakeover(ctx context.Context, c *backup.Cluster) error {
 	var first *admin.Promotion
-	for began := time.Now(); time.Since(began) < silence; {
+	var seen time.Time // when first arrived
+	for {
+		silent := first != nil && time.Since(seen) >= silence // only a later answer counts, because this process or its node may have stalled
 		records, err := askRecords(ctx, c)
 		switch {
 		case err != nil || !isTakeover(records.Promotion):
 			return err
-		case first != nil && *records.Promotion != *first:
+		case first == nil:
+			first, seen = records.Promotion, time.Now()
+		case *records.Promotion != *first:
 			return errTakeover
+		case silent:
+			return tell(ctx, c, asking, nil)
 		}
-		first = records.Promotion
 		if !pause(ctx, beatEvery) {
 			return errors.New("interrupted")
 		}
 	}
-	return tell(ctx, c, asking, nil)
 }

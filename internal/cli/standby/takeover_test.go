@@ -118,3 +118,21 @@ func TestAPromotionGivesUpAFollowerThatRestarts(t *testing.T) {
 		}
 	})
 }
+
+// A follower whose node is slow has seen only one beat when the time of silence is over. It must not take a living promotion for dead.
+func TestASlowFollowerYieldsToATakeover(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, beat := new(fakeNode), 0
+		n.answer = func(command string) string {
+			if command != "QUORD.STATUS" {
+				return ""
+			}
+			time.Sleep(2 * silence)
+			beat++
+			return fmt.Sprint("%1 +backups %1 +promotion %1 +beat :", beat)
+		}
+		if err := yieldToTakeover(t.Context(), n.connect(t)); !errors.Is(err, errTakeover) {
+			t.Errorf("the follower gets %v after:\n%s", err, n.commands)
+		}
+	})
+}
