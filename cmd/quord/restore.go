@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorddb/quord/internal/cli/archive"
 	"github.com/quorddb/quord/internal/cli/backup"
+	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/migrate"
 	"github.com/quorddb/quord/internal/cli/moment"
 	"github.com/quorddb/quord/internal/redis/history"
@@ -71,6 +72,7 @@ type restoring struct {
 	backup.RestoreOptions
 	from   *source
 	to     *target
+	writer client.Login // of to, with the role that the cluster has at the start
 	status *progress
 
 	keyspaces, deleteSurplus bool // of a standby
@@ -130,6 +132,11 @@ func (a *app) restore() *cobra.Command {
 		}
 		if r.from, err = open(args[0]); err != nil {
 			return err
+		}
+		if r.writer = r.to.login(3); !follow && !r.DryRun {
+			if err := r.writer.MarkPresentRole(cmd.Context()); err != nil {
+				return err
+			}
 		}
 		if err := r.confirmReplace(cmd.Context()); err != nil {
 			return err
@@ -248,7 +255,7 @@ type restoredJSON struct {
 
 // store stores a backup in the cluster, and prints the result.
 func (r *restoring) store(ctx context.Context, b *backup.Backup, result restoredJSON) error {
-	done, err := b.Restore(ctx, r.to.login(3), r.RestoreOptions)
+	done, err := b.Restore(ctx, r.writer, r.RestoreOptions)
 	if r.status.show(""); done == nil {
 		return err
 	}

@@ -194,7 +194,7 @@ func TestAStandbyUnderFaults(t *testing.T) {
 			standby := role.Standby(1)
 			w := &standbyWorld{}
 			w.world, w.others = newCarts(t, sim.Config{Seed: seed, Tablets: 2}, 4), w.write
-			w.rivals = []*rival{{job: standby.Job("keys")}, {job: "import archive:1 into -1"}, {attempt: role.Following}}
+			w.rivals = []*rival{{job: standby.Job("keys")}, {job: "import archive:1 into -1"}, {attempt: role.Role(0).Mark()}}
 			w.steps(100)
 			w.repeat(raising(standby))
 			before := w.present()

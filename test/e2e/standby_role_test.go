@@ -205,6 +205,55 @@ func TestAnImportCannotFollowAfterAPromotion(t *testing.T) {
 	expect(ctx, t, spare.Node, 0, "imported 1 key", "import", "--from", source.Addr)
 }
 
+// An import or a restore without --follow stalls while its cluster becomes a standby and is promoted. It changes nothing afterwards, also in
+// a cluster that was promoted before.
+func TestAStalledCopyEndsAtAPromotion(t *testing.T) {
+	t.Parallel()
+	ctx := within(t, 3*time.Minute, "the copies")
+	source, spare := newSite(t), newSite(t)
+	source.do(ctx, t, "SET a 1")
+	source.archive(ctx, t)
+	file := filepath.Join(t.TempDir(), "keys.jsonl")
+	expect(ctx, t, source.Node, 0, "", "export", file)
+	spare.do(ctx, t, "ACL SETUSER plain on >secret ~* +@all -quord.attempt")
+	for _, discard := range []string{"--discard-writes", "--discard-writes=2"} {
+		spare.do(ctx, t, "FLUSHALL")
+		var stalled []*following
+		var gates []*cluster.Gate
+		stall := func(word string, args ...string) {
+			gate, err := cluster.NewGate(spare.Addr, word)
+			must(t, err)
+			t.Cleanup(func() { gate.Open(); _ = gate.Close() })
+			f := startCommand(ctx, t, nil, append(args, "--addr", gate.Addr().String())...)
+			select {
+			case <-gate.Reached:
+			case <-ctx.Done():
+				t.Fatalf("%s does not send %s:\n%s", f, word, f.output())
+			}
+			stalled, gates = append(stalled, f), append(gates, gate)
+		}
+		stall("QUORD.STORE", "restore", source.dest)
+		stall("\nSET\r", "import", "--from", source.Addr)
+		stall("\nSET\r", "import", file, "--user", "plain", "--password", "secret")
+
+		f := spare.startFollower(ctx, t, source, discard)
+		f.await(ctx, "gives up the unfinished restore", 1)
+		f.await(ctx, "may not have ended", 1)
+		f.interrupt()
+		expect(ctx, t, spare.Node, 0, "may not have ended", "standby", "promote")
+		spare.do(ctx, t, "SET a new")
+		for i, f := range stalled {
+			gates[i].Open()
+			if err := f.Wait(); f.ProcessState.ExitCode() != 1 || !strings.Contains(f.output(), "no longer a standby") {
+				t.Errorf("%s ends with %v:\n%s", f, err, f.output())
+			}
+		}
+		expect(ctx, t, spare.Node, 1, "not empty", "restore", source.dest)
+		spare.wantAt(ctx, t, "a", "new")
+	}
+	expect(ctx, t, spare.Node, 0, "imported 1 key", "import", "--from", source.Addr, "--user", "plain", "--password", "secret")
+}
+
 // A promotion with the archive keeps the names of the copied users. So a user that the source deletes later is gone when the cluster
 // follows again.
 func TestAPromotionKeepsTheNamesOfTheCopies(t *testing.T) {

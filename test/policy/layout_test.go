@@ -242,7 +242,7 @@ var layout = map[string]struct {
 	"internal/cli/deployment": {shell, "admin client keycopy pattern slot"},
 	"internal/cli/scratch":    {shell, "eval format kv parts record request resp search/catalog slot statemachine store tempdir types/json"},
 	"internal/cli/redisfile":  {shell, "bloom command keycopy rdb resp scratch search/catalog search/schema slot types/stream"},
-	"internal/cli/migrate":    {shell, "client deployment keycopy pattern rdb record redisfile scratch search/catalog tempdir"},
+	"internal/cli/migrate":    {shell, "client deployment keycopy pattern rdb record redisfile role scratch search/catalog tempdir"},
 	"internal/cli/redisconf":  {shell, "acl auth command config eviction node resp server tuning"},
 	"internal/cli/standalone": {shell, "client deployment migrate node record redisconf redisfile tempdir"},
 	"internal/cli/standby":    {shell, "admin archive backup client deployment keycopy migrate moment record role"},

@@ -75,7 +75,7 @@ func (c *cluster) dial(ctx context.Context) (ring admin.Ring, err error) {
 
 // begin makes the following commands part of a job.
 func (c *cluster) begin(job string) {
-	c.job, c.login.Follows = job, role.IsOfRestore(job)
+	c.job, c.login.Marked = job, c.login.Marked || role.IsOfRestore(job)
 	c.close()
 }
 

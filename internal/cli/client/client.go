@@ -138,6 +138,21 @@ const Superseded = "SUPERSEDED"
 // ReadOnly is the Code of a write to a standby, and of an attempt that the role of a cluster forbids.
 const ReadOnly = "READONLY"
 
+// MarkPresentRole marks the login with the role that its cluster has now. So a copy that stalls cannot go on after a later promotion. A
+// standby returns its refusal. The login stays as it is at other servers, and after the errors that its next connection reports anyway.
+func (l *Login) MarkPresentRole(ctx context.Context) error {
+	c := New(*l, DialTimeout)
+	defer c.Close()
+	reply, err := c.Do(ctx, "QUORD.FOLLOW")
+	if present, ok := reply.(int64); ok {
+		l.Marked, l.Role = true, role.Role(present)
+	}
+	if Code(err) == ReadOnly {
+		return err
+	}
+	return nil
+}
+
 // ErrNoAttempt is returned when a job of a standby gets no attempt. Its writes could then undo those of programs after the promotion.
 var ErrNoAttempt = errors.New("`quord standby` needs the right to QUORD.ATTEMPT")
 

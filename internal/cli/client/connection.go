@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/role"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -26,8 +27,10 @@ type Login struct {
 
 	// Attempt is the one that the writes belong to, or 0. See Client.BeginAttempt.
 	Attempt uint32
-	// Follows marks the connections of `restore --follow` and `import --follow`. A cluster that is or was a standby refuses their writes and attempts.
-	Follows bool
+	// Marked marks the connections of an import or a restore. A cluster refuses their writes and attempts unless it has Role. That is 0 for
+	// `restore --follow` and `import --follow`, which no former standby takes.
+	Marked bool
+	Role   role.Role
 
 	// Master is the name of a master, and SentinelPassword the server's own password, if the server is a Sentinel.
 	Master, SentinelPassword string
@@ -128,8 +131,8 @@ func (c *Connection) logIn(l *Login) error {
 		commands = append(commands, []any{"SELECT", l.Database})
 	}
 	mayFail := -1
-	if l.Follows {
-		mayFail, commands = len(commands), append(commands, []any{"QUORD.FOLLOW"})
+	if l.Marked {
+		mayFail, commands = len(commands), append(commands, []any{"QUORD.FOLLOW", int64(l.Role)})
 	}
 	if l.Attempt != 0 {
 		commands = append(commands, []any{"QUORD.ATTEMPT", "JOIN", l.Attempt})

@@ -139,7 +139,7 @@ func TestAFollowerDoesNothingWithoutAnAttempt(t *testing.T) {
 
 // Without QUORD.FOLLOW, the tablets cannot refuse a user who begins no attempt. Other servers do not know that command.
 func TestEachConnectionOfARestoreSaysThatItFollows(t *testing.T) {
-	n := answers(map[string]string{"QUORD.RING": "-NOPERM no", "QUORD.FOLLOW": "-" + role.Role(2).RefusalOfRestore()})
+	n := answers(map[string]string{"QUORD.RING": "-NOPERM no", "QUORD.FOLLOW": "-" + role.Role(2).RefusalOfMark(role.Role(0).Mark())})
 	_, err := Open(t.Context(), n.login(), Options{Source: "0123456789", Replace: true, Progress: n.progress()})
 	wantError(t, err, "no longer a standby")
 

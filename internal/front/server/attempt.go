@@ -25,7 +25,11 @@ func (c *session) quordAttempt(args [][]byte, out []byte) []byte {
 	switch {
 	case bytes.EqualFold(args[1], []byte("begin")):
 		var err error
-		if attempt, err = fencing.BeginAttempt(c.besideLoop(), bytes.Clone(args[2])); err == nil {
+		client := c.besideLoop()
+		if c.mark != 0 && c.srv.backend.Format().Has(format.StandbyRole) { // also if the connection has an attempt already
+			client.Attempt = c.mark
+		}
+		if attempt, err = fencing.BeginAttempt(client, bytes.Clone(args[2])); err == nil {
 			err = c.recordAttempt(attempt, 0)
 		}
 		if err != nil && strings.HasPrefix(err.Error(), "READONLY") { // the role of the cluster forbids the job

@@ -46,7 +46,7 @@ func (c *session) reset(_ [][]byte, out []byte) []byte {
 	c.silent = false // CLIENT REPLY SKIP still holds for this command, as in Redis
 	c.database.Store(0)
 	c.level.Store(nil)
-	c.pipeline.Attempt, c.follows = 0, false
+	c.pipeline.Attempt, c.mark = 0, 0
 	c.srv.monitors.set(c, false)
 	c.unsubscribeAll()
 	c.stopCaching()

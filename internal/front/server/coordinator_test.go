@@ -179,11 +179,11 @@ func TestAFollowerIsFencedFromTheRaiseOfTheFormatOn(t *testing.T) {
 	}
 	s.testServer = newTestServer(t, Config{}, n)
 	c := s.dial()
-	c.raw("QUORD.FOLLOW\r\nSET k 1\r\n", "+OK\r\n+OK\r\n")
+	c.raw("QUORD.FOLLOW\r\nSET k 1\r\n", ":0\r\n+OK\r\n")
 	n.raised.Store(true)
 	c.raw("SET k 2\r\n", "+OK\r\n")
 	c.raw("RESET\r\nSET k 3\r\n", "+RESET\r\n+OK\r\n")
-	s.wantCoordinated("0", fmt.Sprint(role.Following), "0")
+	s.wantCoordinated("0", fmt.Sprint(role.Role(0).Mark()), "0")
 }
 
 // A transaction that only reads needs no coordinator, also with commands of the session in it. Its reply has the bound of MGET.

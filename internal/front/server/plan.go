@@ -130,6 +130,8 @@ func (c *session) decide(b *batch, k *call, cmd resp.Command) {
 	case c.clusterAware && k.entry.handle == nil && c.replyMoved(b, spec, cmd.Args):
 		k.rejected = true
 		return
+	case b.promoted && c.answersEarlierTool(b, k, cmd):
+		return
 	case k.entry.handle == nil:
 		c.srv.cfg.Families.Note(&c.families, uint8(c.database.Load()), spec, cmd.Args)
 		if c.caching != nil {

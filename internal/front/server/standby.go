@@ -1,7 +1,6 @@
 package server
 
 import (
-	"cmp"
 	"encoding/json"
 	"math/rand/v2"
 
@@ -58,34 +57,4 @@ func (c *session) storePromotion(parameter string, text, out []byte) []byte {
 		value, _ = json.Marshal(message) // never fails for this type
 	}
 	return c.setParameters(map[string]string{parameter: string(value)}, out)
-}
-
-// quordFollow implements QUORD.FOLLOW. Every user may send it, because it only takes rights from the connection.
-func quordFollow(c *session, _ [][]byte, out []byte) []byte {
-	if !c.authenticated {
-		return resp.AppendError(out, "NOAUTH Authentication required.")
-	}
-	c.follows = true
-	c.fenceFollower()
-	if refusal := c.srv.params.Load().backups.Role.RefusalOfRestore(); refusal != "" {
-		return resp.AppendError(out, refusal)
-	}
-	return resp.AppendOK(out)
-}
-
-// fenceFollower lets the tablets refuse the writes of a connection with QUORD.FOLLOW. It runs before each batch, because the connection
-// may be older than the format.
-func (c *session) fenceFollower() {
-	if c.follows && c.pipeline.Attempt == 0 && c.srv.backend.Format().Has(format.StandbyRole) {
-		c.joinAttempt(role.Following)
-	}
-}
-
-// refuseFollower returns the error for a denied QUORD.ATTEMPT. The `quord restore --follow` of earlier releases goes on after NOPERM, and
-// sends no QUORD.FOLLOW.
-func (c *session) refuseFollower(args [][]byte, denial string) string {
-	if len(args) != 3 || !role.IsOfRestore(string(args[2])) {
-		return denial
-	}
-	return cmp.Or(c.srv.params.Load().backups.Role.RefusalOfRestore(), denial)
 }

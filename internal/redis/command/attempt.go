@@ -35,7 +35,7 @@ func evalAttempt(v eval.View, args [][]byte, out []byte) []byte {
 		return resp.AppendError(out, eval.ErrSyntax)
 	}
 	if roles, knows := v.(RoleKeeper); knows && v.Format().Has(format.StandbyRole) {
-		if refusal := roles.Role().Refusal(string(args[1])); refusal != "" {
+		if refusal := roles.RefuseJob(args[1]); refusal != "" {
 			return resp.AppendError(out, refusal)
 		}
 	}

@@ -33,9 +33,10 @@ var backupCommands = []eval.Spec{
 		}}},
 	},
 	{
-		Name: "quord.follow", Summary: "Marks the connection as that of `quord restore --follow` or `import --follow`. A cluster that is or was a standby refuses its writes.",
+		Name: "quord.follow", Summary: "Binds the writes of an import or a restore to a role of QUORD.STANDBY, by default the present one, and returns it. Tablets with another role refuse them.",
 		Since: "0.1.0", Complexity: eval.Constant, Format: format.StandbyRole.Since, // for scripts; a session takes it in every format
-		Arity: 1, Flags: handshake | eval.NoMulti, Categories: eval.ConnectionCategory,
+		Arity: -1, Flags: handshake | eval.NoMulti, Categories: eval.ConnectionCategory,
+		Arguments: []eval.Argument{{Name: "role", Type: "integer", Optional: true}},
 	},
 	{
 		Name: "quord.store", Summary: "Stores a part of a key from a backup.",

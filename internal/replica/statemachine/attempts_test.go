@@ -26,17 +26,17 @@ func TestASupersededAttemptChangesNothing(t *testing.T) {
 			t.Fatalf("%s in attempt %d answers %q, want %s", text, attempt, got, want)
 		}
 	}
-	c.lead(0, "_attempt restore 7;_attempt import 4294967294")
+	c.lead(0, "_attempt restore 7;_attempt import 4294967039")
 	write(7, "set k first", "+OK")
 	c.lead(0, "_attempt restore 3")
 	write(3, "set k second", "+OK")
 	write(7, "del k", "-SUPERSEDED")
 	write(8, "del k", "-SUPERSEDED")
-	write(4294967294, "append k !", ":7")
+	write(4294967039, "append k !", ":7")
 	for i := range maxJobs - 1 {
 		c.lead(0, fmt.Sprint("_attempt job", i, " ", 100+i))
 	}
-	write(4294967294, "del k", "-SUPERSEDED")
+	write(4294967039, "del k", "-SUPERSEDED")
 	write(3, "append k !", ":8")
 }
 

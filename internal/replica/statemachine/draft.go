@@ -204,7 +204,7 @@ func (d *Draft) evaluate(c *request.Command) (reply []byte, complete bool) {
 	if refusal := v.noRoom(c); refusal != nil {
 		return refusal, true
 	}
-	v.copying = v.isCopy(c)
+	v.noteSender(c)
 	reply = command.EvaluateEverywhere(v, c, nil)
 	if v.missing != nil {
 		v.undoCommand()

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/base/role"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
 )
@@ -52,6 +53,9 @@ func Needs(commands []request.Command) format.Number {
 	for i := range commands {
 		if c := &commands[i]; c.Spec != nil {
 			needs = max(needs, c.Needs())
+			if role.IsMark(c.Attempt) { // an earlier format would take it for a superseded attempt
+				needs = max(needs, format.StandbyRole.Since)
+			}
 			if i+1 < len(commands) && c.Waits() {
 				needs = max(needs, format.PopsAmongWrites.Since)
 			}

@@ -1,6 +1,9 @@
 package statemachine
 
 import (
+	"bytes"
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -26,9 +29,9 @@ func TestARoleDecidesWhoWrites(t *testing.T) {
 	first, second := role.Standby(1).Job("keys"), role.Standby(2).Job("keys")
 	send(0, words("_attempt", restore, "5"), "+OK")
 	send(0, words("_attempt", first, "6"), "-READONLY")
-	send(role.Following, line("set k restored"), "+OK")
+	send(role.Role(0).Mark(), line("set k restored"), "+OK")
 	send(0, line("_role 1"), ":1")
-	send(role.Following, line("set k late"), "-READONLY")
+	send(role.Role(0).Mark(), line("set k late"), "-READONLY")
 	send(5, line("set k late"), "-SUPERSEDED")
 	for _, job := range []string{restore, "restore", second} {
 		send(0, words("_attempt", job, "6"), "-READONLY")
@@ -47,7 +50,7 @@ func TestARoleDecidesWhoWrites(t *testing.T) {
 	send(8, line("_role 2"), ":2")
 	send(0, line("set k new"), "+OK")
 	send(8, line("del k"), "-SUPERSEDED")
-	send(role.Following, line("del k"), "-READONLY")
+	send(role.Role(0).Mark(), line("del k"), "-READONLY")
 	send(0, line("_role 1"), ":2") // from a stalled node
 	for job, want := range map[string]string{first: "-READONLY", restore: "-READONLY", "standby of 1": "-READONLY", "restore": "+OK"} {
 		send(0, words("_attempt", job, "9"), want)
@@ -60,6 +63,60 @@ func TestARoleDecidesWhoWrites(t *testing.T) {
 	r := codec.NewReader(c.state.AppendPartition(nil))
 	if stored.DecodePartition(&r); stored.Role() != 3 || stored.Format() != format.Newest {
 		t.Errorf("the stored state has the role %d and the format %d", stored.Role(), stored.Format())
+	}
+}
+
+// An import that has stalled must not go on after a promotion, and a later one must work. The jobs are those of format 4, which has no marks.
+func TestAnImportEndsWithItsRole(t *testing.T) {
+	c := newCarts(t)
+	send := func(attempt uint32, cmd request.Command, want string) {
+		t.Helper()
+		cmd.Attempt = attempt
+		if got := string(c.submit(cmd).Replies[0]); !strings.HasPrefix(got, want) {
+			t.Fatalf("%q in attempt %d answers %q, want %s", cmd.Args, attempt, got, want)
+		}
+	}
+	begin := func(job string) request.Command { return words("_attempt", job, "5") }
+	const before, during, after = "import cache:6379/-1 into -1", "import cache:6379/main/3 into 5", "import /run/redis.sock/0 into -1"
+	const file, refused = "import host:/dumps/0:1234 into -1", "-" + role.ErrEarlierTool
+	promoted := role.Role(2).Mark()
+	for _, job := range []string{before, file, "restore"} {
+		send(0, begin(job), "+OK")
+	}
+	send(0, line("_role 1"), ":1")
+	send(0, begin(during), "-READONLY this cluster is a standby")
+	for _, mark := range []uint32{role.Role(1).Mark(), promoted} {
+		send(mark, line("set k stray"), "-READONLY this cluster is a standby")
+	}
+	send(0, line("_role 2"), ":2")
+	for job, want := range map[string]string{before: refused, during: refused, after: "+OK", file: "+OK", "restore": "+OK"} {
+		send(0, begin(job), want)
+		send(role.Role(0).Mark(), begin(job), "-READONLY")
+		send(promoted, begin(job), "+OK")
+	}
+	for i := range maxJobs {
+		send(0, begin(fmt.Sprint("job ", i)), "+OK")
+	}
+	send(0, begin(before), refused)
+	send(promoted, line("set k imported"), "+OK")
+
+	send(0, begin(after), "+OK")
+	send(0, line("_role 3"), ":3")
+	send(0, line("_role 4"), ":4")
+	send(promoted, line("set k late"), "-READONLY")
+	send(0, begin(after), refused)
+	copies, _, err := copiesOfMarks(c.store, 0, 8192)
+	if !slices.ContainsFunc(copies, func(op kv.Op) bool { return bytes.Equal(op.Key, hintPrefix(8192, storedEarlierJobs)) }) {
+		t.Errorf("the upper half of a split gets %+v: %v", copies, err)
+	}
+}
+
+// An import from a pipe would otherwise fail while the format is raised.
+func TestAMarkWaitsForTheFormat(t *testing.T) {
+	write := line("set k v")
+	write.Attempt = role.Role(0).Mark()
+	if got := Needs([]request.Command{write}); got != format.StandbyRole.Since {
+		t.Errorf("a write with a mark needs format %d", got)
 	}
 }
 

@@ -22,12 +22,12 @@ import (
 // Two attempts that begin at once may reach the tablets in different orders, so that each holds in some. One of them could then promote its
 // tablets while the other one still writes. So the attempt of a follower counts only if it still holds in all tablets afterwards.
 //
-// A client with role.Following gets no attempt in a tablet that is or was a standby, whatever its job is.
+// A client with the mark of a role gets no attempt in a tablet with another role, whatever its job is.
 func BeginAttempt(c *fanout.Client, job []byte) (attempt uint32, err error) {
-	attempt = 1 + uint32(c.Random()%uint64(role.Following-1))
+	attempt = 1 + uint32(c.Random()%uint64(role.MaxAttempt))
 	begin := request.NewCommand(command.BeginAttempt(job, attempt)...)
-	if c.Attempt == role.Following {
-		begin.Attempt = role.Following
+	if role.IsMark(c.Attempt) {
+		begin.Attempt = c.Attempt
 	}
 	if err := fanout.ChangeEach(c, fanout.Tablets(c.Slots()), begin, "told"); err != nil { // also from a tablet that has the old format
 		return 0, err

@@ -42,7 +42,7 @@ func TestAFollowerGetsNoAttemptThatHoldsInSomeTablets(t *testing.T) {
 
 // Otherwise `quord import --follow` would begin anew after a promotion, at a node whose registry does not have the role yet.
 func TestTheTabletsSeeThatAClientFollows(t *testing.T) {
-	for attempt, marked := range map[uint32]bool{role.Following: true, 7: false} {
+	for attempt, marked := range map[uint32]bool{role.Role(0).Mark(): true, role.Role(2).Mark(): true, 7: false} {
 		if _, err := BeginAttempt(&fanout.Client{Host: overtaken{}, Attempt: attempt}, []byte("import")); (err != nil) != marked {
 			t.Errorf("within the attempt %d, the next one begins with the error %v", attempt, err)
 		}

@@ -1,0 +1,188 @@
+//go:build soak
+
+package upgrade
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/quorddb/quord/test/cluster"
+)
+
+// program is a verb that runs in the background.
+type program struct {
+	*exec.Cmd
+	log   string
+	ended chan struct{}
+}
+
+func startProgram(t *testing.T, binary string, args ...string) *program {
+	t.Helper()
+	log, err := os.CreateTemp(t.TempDir(), "output")
+	must(t, err)
+	defer log.Close()
+	p := &program{exec.CommandContext(t.Context(), binary, args...), log.Name(), make(chan struct{})}
+	p.Stdout, p.Stderr, p.Env = log, log, append(os.Environ(), "TMPDIR="+t.TempDir())
+	must(t, p.Start())
+	go func() {
+		defer close(p.ended)
+		_ = p.Wait() // ProcessState tells
+	}()
+	t.Cleanup(func() { <-p.ended })
+	return p
+}
+
+func (p *program) output() string {
+	b, _ := os.ReadFile(p.log) // it is only shown and searched
+	return string(b)
+}
+
+func (p *program) await(t *testing.T, text string) {
+	t.Helper()
+	eventually(t, p.String(), func() error {
+		if out := p.output(); !strings.Contains(out, text) {
+			return fmt.Errorf("no %q in:\n%s", text, out)
+		}
+		return nil
+	})
+}
+
+// The followers and imports of earlier releases send no QUORD.FOLLOW. They must not undo the writes after a promotion, whether they have
+// stalled or start again. Each one copies the key "a" of a database of its own.
+func TestTheCopiesOfEarlierReleasesEndAtAPromotion(t *testing.T) {
+	for i, commit := range []string{cluster.Format1, cluster.Format2, cluster.Format3, cluster.Format4} {
+		t.Run(fmt.Sprint("format ", i+1), func(t *testing.T) { testCopiesEndAtAPromotion(t, commit, i+1 >= 3) })
+	}
+}
+
+func testCopiesEndAtAPromotion(t *testing.T, commit string, hasAttempts bool) {
+	old, err := cluster.Release(commit)
+	must(t, err)
+	present, err := cluster.Binary()
+	must(t, err)
+	home, away := prepare(t, cluster.Config{Nodes: 1, Tablets: 1}), prepare(t, cluster.Config{Nodes: 1, Tablets: 4})
+	must(t, home.StartAll(step(t, "starting the source")))
+	must(t, away.StartAll(step(t, "starting the standby")))
+	source, spare, dest := home.Nodes[0], away.Nodes[0], t.TempDir()
+	setAll := func(n *cluster.Node, key, value string) {
+		for database := range 8 {
+			must(t, connect(t, n, database).Set(t.Context(), key, value, 0).Err())
+		}
+	}
+	setAll(source, "a", "1")
+	setAll(source, "b", "1")
+	quord(t, home, source, "set", "history", "1h")
+	startProgram(t, present, "backup", dest, "--follow", "--addr", source.Addr)
+	archiveCatchesUp(t, home)
+	must(t, connect(t, spare, 0).Do(t.Context(), "ACL", "SETUSER", "plain", "on", ">secret", "~*", "+@all", "-@admin").Err())
+	gate, err := cluster.NewGate(source.Addr, "SCAN")
+	must(t, err)
+	defer gate.Close()
+	defer gate.Open()
+
+	usual, plain := []string{"--addr", spare.Addr}, []string{"--addr", "redis://plain:secret@" + spare.Addr}
+	from := func(addr string, database int) []string {
+		return []string{"import", "--from", fmt.Sprintf("redis://%s/%d", addr, database)}
+	}
+	const stalledImport, deleting = 0, 2
+	commands := [][]string{ // by database
+		stalledImport: slices.Concat(from(gate.Addr().String(), 0), usual),
+		1:             slices.Concat(from(source.Addr, 1), usual, []string{"--follow"}),
+		deleting:      slices.Concat(from(source.Addr, 2), usual, []string{"--follow"}),
+	}
+	if hasAttempts {
+		commands = append(commands,
+			slices.Concat(from(source.Addr, 3), plain, []string{"--follow"}),
+			slices.Concat([]string{"restore", dest, "--db", "4", "--follow", "--replace"}, plain),
+			slices.Concat([]string{"restore", dest, "--db", "5", "--follow", "--replace"}, usual))
+	}
+	var stalled []*program
+	for database, args := range commands {
+		p := startProgram(t, old, args...)
+		if stalled = append(stalled, p); database != stalledImport {
+			p.await(t, "changes are followed")
+			must(t, p.Process.Signal(syscall.SIGSTOP))
+		}
+	}
+	select {
+	case <-gate.Reached:
+	case <-stalled[stalledImport].ended:
+		t.Fatalf("the import has ended:\n%s", stalled[stalledImport].output())
+	}
+
+	follower := startProgram(t, present, "standby", "follow", dest, "--discard-writes", "--addr", spare.Addr)
+	follower.await(t, "changes are followed")
+	if hasAttempts { // a supervisor starts this one for the first time
+		commands = append(commands, slices.Concat(from(source.Addr, len(commands)), usual, []string{"--follow"}))
+		startProgram(t, old, commands[len(commands)-1]...).await(t, "is a standby")
+	}
+	quord(t, away, spare, "standby", "promote")
+	setAll(spare, "a", "new")
+	for database := range commands {
+		if db := connect(t, source, database); database == deleting {
+			must(t, db.Del(t.Context(), "a").Err())
+		} else {
+			must(t, db.Set(t.Context(), "a", "2", 0).Err())
+		}
+	}
+
+	wantRefused := func(what string, database int, p *program) {
+		t.Helper()
+		db, ctx := connect(t, spare, database), step(t, p.String())
+		ended := func() bool {
+			select {
+			case <-p.ended:
+				return true
+			default:
+				return false
+			}
+		}
+		eventually(t, p.String(), func() error {
+			if !ended() && db.Get(ctx, "a").Val() == "new" {
+				return fmt.Errorf("it still runs:\n%s", p.output())
+			}
+			return nil
+		})
+		_ = p.Process.Kill() // it may have ended
+		<-p.ended
+		if got := db.Get(ctx, "a").Val(); got != "new" || p.ProcessState.ExitCode() != 1 || !strings.Contains(p.output(), "no longer a standby") {
+			t.Errorf("%s %s, and leaves the value %q:\n%s", p, what, got, p.output())
+			must(t, db.Set(ctx, "a", "new", 0).Err())
+		}
+	}
+	gate.Open()
+	for database, p := range stalled {
+		_ = p.Process.Signal(syscall.SIGCONT) // the import may have ended
+		wantRefused("goes on", database, p)
+	}
+	for database, args := range commands {
+		wantRefused("starts again", database, startProgram(t, old, args...))
+	}
+
+	// A deliberate import works: that of a file, that of a source which the cluster has not seen, and each one of the present release.
+	file := filepath.Join(t.TempDir(), "keys.jsonl")
+	must(t, os.WriteFile(file, []byte(`{"key":"a","type":"string","value":"imported"}`+"\n"), 0o600))
+	wantImported := func(database int, value, binary string, args ...string) {
+		t.Helper()
+		out, err := exec.CommandContext(step(t, "an import"), binary, args...).CombinedOutput()
+		if got := connect(t, spare, database).Get(t.Context(), "a").Val(); err != nil || got != value {
+			t.Errorf("%s %q ends with %v, and leaves the value %q:\n%s", binary, args, err, got, out)
+		}
+	}
+	wantImported(0, "imported", old, slices.Concat([]string{"import", file}, usual)...)
+	if hasAttempts {
+		wantImported(7, "new", old, slices.Concat(from(source.Addr, 7), usual, []string{"--dry-run"})...)
+		wantImported(7, "1", old, slices.Concat(from(source.Addr, 7), usual)...)
+		wantImported(3, "new", present, slices.Concat(from(source.Addr, 3), plain, []string{"--dry-run"})...)
+		wantImported(3, "2", present, slices.Concat(from(source.Addr, 3), plain)...)
+	}
+	wantImported(1, "2", present, slices.Concat(from(source.Addr, 1), usual)...)
+	must(t, connect(t, spare, 1).Set(t.Context(), "a", "new", 0).Err())
+	wantRefused("starts after a deliberate import", 1, startProgram(t, old, commands[1]...))
+}
