@@ -14,8 +14,33 @@ var _, _ kv.Fetcher = (*Store)(nil), (*snapshot)(nil)
 // without reads stays as it is, and so does one that only finds lengths quickly. Concurrent reads may lose changes.
 type coldness struct{ points atomic.Int32 }
 
+// missCounter is a file system that counts the reads which may have missed the system's cache.
+type missCounter interface{ missCount() *atomic.Uint64 }
+
+// lookupWatch observes one lookup.
+type lookupWatch struct {
+	begun  time.Time
+	misses *atomic.Uint64 // nil without a missCounter
+	before uint64
+}
+
+func (s *Store) watchLookup() lookupWatch {
+	w := lookupWatch{begun: time.Now(), misses: s.misses}
+	if w.misses != nil {
+		w.before = w.misses.Load()
+	}
+	return w
+}
+
+// end returns the time of the lookup, and whether it has waited for the disk. The time alone does not tell: on a busy processor, many
+// lookups in memory take as long, and the goroutines of fetches would keep it so.
+func (w lookupWatch) end() (took time.Duration, waited bool) {
+	took = time.Since(w.begun)
+	return took, took >= diskLookup && (w.misses == nil || w.misses.Load() != w.before)
+}
+
 const (
-	// diskLookup is the time from which on a single lookup has probably waited for the disk.
+	// diskLookup is the time from which on a single lookup may have waited for the disk.
 	diskLookup = 2 * slowLookup
 	// The points for a lookup that has waited, for another one in Pebble, and for a key that is in memory.
 	waitedPoints, quickPoints, cachedPoints = 1024, -32, -1
@@ -26,11 +51,11 @@ const (
 func (c *coldness) is() bool { return c.points.Load() > coldPoints }
 
 // note counts a lookup in Pebble.
-func (c *coldness) note(took time.Duration) {
-	if took < diskLookup {
-		c.add(quickPoints)
-	} else {
+func (c *coldness) note(waited bool) {
+	if waited {
 		c.add(waitedPoints)
+	} else {
+		c.add(quickPoints)
 	}
 }
 
@@ -143,9 +168,10 @@ func (f *fetch) load(key []byte, want need) (value []byte, length int, err error
 	case f.forStore:
 		value, length, err = s.getFlushed(key, byFetch, want)
 	default:
-		begun := time.Now()
+		watch := s.watchLookup()
 		value, _, err = getFiltered(f.snapshot.snap, key, s.longestFetched(), wantValue)
-		s.coldSnapshots.note(time.Since(begun))
+		_, waited := watch.end()
+		s.coldSnapshots.note(waited)
 	}
 	cost := len(key) + len(value)
 	if length > 0 {
@@ -192,10 +218,10 @@ const (
 func (s *Store) DiskWaits() uint64 { return s.counts.waits.Load() }
 
 // noteLookup records how long a lookup in Pebble took.
-func (s *Store) noteLookup(by asker, took time.Duration) {
+func (s *Store) noteLookup(by asker, took time.Duration, waited bool) {
 	s.lookup.note(took)
-	s.lookup.cold.note(took)
-	if by != byWorker || took < diskLookup {
+	s.lookup.cold.note(waited)
+	if by != byWorker || !waited {
 		return
 	}
 	s.lookup.cold.add(waitedPoints) // once more, because the worker can only wait for one read after the other

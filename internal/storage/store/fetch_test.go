@@ -125,7 +125,7 @@ func TestColdnessFollowsTheDisk(t *testing.T) {
 	} {
 		for range c.rounds {
 			for i := range c.waited + c.quick {
-				s.noteLookup(byClient, map[bool]time.Duration{true: time.Millisecond, false: time.Microsecond}[i < c.waited])
+				s.noteLookup(byClient, map[bool]time.Duration{true: time.Millisecond, false: time.Microsecond}[i < c.waited], i < c.waited)
 			}
 			for range c.cached {
 				s.Cached(fetchedKey(0))
@@ -133,6 +133,19 @@ func TestColdnessFollowsTheDisk(t *testing.T) {
 		}
 		if s.Cold() != c.cold {
 			t.Errorf("%s: the store is cold: %v", c.what, !c.cold)
+		}
+	}
+}
+
+// On a busy processor, lookups in memory take long. Fetches would only make them slower.
+func TestALookupWaitsOnlyWithAMiss(t *testing.T) {
+	s := &Store{misses: new(atomic.Uint64)}
+	for _, misses := range []uint64{0, 1} {
+		w := s.watchLookup()
+		w.begun = w.begun.Add(-time.Second)
+		s.misses.Add(misses)
+		if _, waited := w.end(); waited != (misses > 0) {
+			t.Errorf("a long lookup with %d misses has waited: %v", misses, waited)
 		}
 	}
 }
