@@ -23,6 +23,7 @@ func TestWhoReadsACopy(t *testing.T) {
 	t.Parallel()
 	node := newFakeNode(t, 4)
 	node.remote = func(uint32) bool { return true }
+	node.clock = func() time.Duration { return time.Second }
 	s := newTestServer(t, Config{}, node)
 	c := s.dial()
 	long := strings.Repeat("v", 200_000)
