@@ -56,7 +56,7 @@ func Needs(commands []request.Command) format.Number {
 			if role.IsMark(c.Attempt) { // an earlier format would take it for a superseded attempt
 				needs = max(needs, format.StandbyRole.Since)
 			}
-			if i+1 < len(commands) && c.Waits() {
+			if len(commands) > 1 && c.Waits() { // also at the end: an earlier format may forget the result, and with it the element
 				needs = max(needs, format.PopsAmongWrites.Since)
 			}
 		}

@@ -2,6 +2,7 @@ package statemachine
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -55,6 +56,25 @@ func TestOnlyWritesThatStayApartLoseTheirResult(t *testing.T) {
 			if again := p.apply(e); again.Outcome != want || want == request.Done && !equal(again.Replies, first.Replies) {
 				t.Errorf("format %d: the retry of %.20q ends with %v and %.20q, want %v", f, lines, again.Outcome, again.Replies, want)
 			}
+		}
+	}
+}
+
+// If the result of the entry were forgotten, nobody would get the element after a lost answer.
+func TestAPopBesideGetDelKeepsItsElement(t *testing.T) {
+	set := "SET k " + strings.Repeat("7", longReply)
+	for at := range 4 {
+		e := Entry{Kind: Write, ID: RequestID{Number: 2}}
+		for _, line := range slices.Insert([]string{set, "GETDEL k", set}, at, "BLPOP q 0") {
+			e.Commands = append(e.Commands, commandOf(line))
+		}
+		p := newPart(t)
+		p.state.raised = max(Needs(e.Commands), format.KeptResults.Since-1) // the oldest tablet that takes the entry
+		p.apply(Entry{Kind: Write, ID: RequestID{Number: 1}, Commands: []request.Command{words("RPUSH", "q", "job")}})
+		p.apply(e)
+		p.apply(Entry{Kind: Write, ID: RequestID{Number: 3}, Commands: []request.Command{words("DEL", "k")}})
+		if again := p.apply(e); again.Outcome != request.Done || !bytes.HasSuffix(again.Replies[at], []byte("job\r\n")) {
+			t.Errorf("with the pop at %d, the retry ends with %v and %.20q", at, again.Outcome, again.Replies)
 		}
 	}
 }

@@ -29,12 +29,9 @@ func (p *Plan) Fits(cmd *request.Command, size int, o Options) bool {
 // whose reply is kept for a retry.
 func (p *Plan) isPlainWrite(cmd *request.Command) bool {
 	s := cmd.Spec
-	if cmd.RepliesWithValue() || s.Name == "getdel" { // a later SET in the entry may store the value that GETDEL has replied
-		return false
-	}
 	first, last, _ := s.KeyRange(cmd.Args) // without a key, Add would give the command a run of its own
 	return first <= last && s.Where == eval.Tablet && s.IsWrite() && s.Flags&(eval.Internal|eval.Nested|eval.StaysAtTablet) == 0 &&
-		!cmd.UsesOtherKeys() && !p.hasWritableKey(cmd) && !Moving(p.slots, cmd)
+		!cmd.UsesOtherKeys() && !cmd.RepliesWithValue() && !p.hasWritableKey(cmd) && !Moving(p.slots, cmd)
 }
 
 // Try makes the plan a try. The host has added a command that waits for data and Fits, and adds no more commands that do not fit.

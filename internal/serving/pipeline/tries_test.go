@@ -28,10 +28,13 @@ func (c *cluster) try(lines ...string) int {
 func TestATryHasOnlyPlainWritesOfOneTablet(t *testing.T) {
 	c := newCluster(2)
 	a, b := c.key("a", 0), c.key("b", 1)
-	for _, last := range []string{"GET " + a, "GETEX " + a + " EX 9", "GETDEL " + a, "SET " + a + " v GET", "INCR " + b, "LMPOP 0 " + a + " LEFT", "BLPOP " + a + " " + b + " 0", "EVAL return~1 1 " + a, "INCR " + a + " & INCR " + a} {
+	for _, last := range []string{"GET " + a, "GETEX " + a + " EX 9", "SET " + a + " v GET", "INCR " + b, "LMPOP 0 " + a + " LEFT", "BLPOP " + a + " " + b + " 0", "EVAL return~1 1 " + a, "INCR " + a + " & INCR " + a} {
 		if n := c.try("RPUSH "+a+" x", "BLPOP "+a+" 0", "INCR "+a, last); n != 3 {
 			t.Errorf("with %s at the end, %d commands fit, want 3", last, n)
 		}
+	}
+	if n := c.try("BLPOP "+a+" 0", "GETDEL "+a); n != 2 { // the tablet keeps its reply
+		t.Errorf("with GETDEL, %d commands fit, want 2", n)
 	}
 }
 
