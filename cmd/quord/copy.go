@@ -202,13 +202,7 @@ func (a *app) importKeys() *cobra.Command {
 		defer status.show("")
 		p := migrate.NewProgress(status, status.show)
 		login := t.login(2)
-		if err := login.MarkPresentRole(cmd.Context()); err != nil && !dryRun {
-			return err
-		}
-		if follow && login.Role.IsPromoted() {
-			return errors.New("the cluster is no longer a standby, and --follow could undo the writes of programs. An import without it still works there")
-		}
-		login.Marked = login.Marked || follow // the cluster may be upgraded meanwhile
+		login.Marked = follow // with the role 0; other imports ask for the present one
 		to := &migrate.Target{Deployment: deployment.New(login), Database: t.database, DryRun: dryRun}
 		defer to.Close()
 		if to.Database == 0 && !cmd.Flags().Changed("db") { // many URLs end in /0 without meaning to choose
@@ -229,6 +223,9 @@ func (a *app) importKeys() *cobra.Command {
 			err = importServer(cmd.Context(), source, to, follow, p)
 		}
 		status.show("")
+		if follow && client.Code(err) == client.ReadOnly {
+			return fmt.Errorf("%w\nin a promoted standby, --follow could undo the writes of programs. An import without it still works there", err)
+		}
 		if err != nil {
 			return err
 		}

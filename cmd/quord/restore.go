@@ -133,11 +133,6 @@ func (a *app) restore() *cobra.Command {
 		if r.from, err = open(args[0]); err != nil {
 			return err
 		}
-		if r.writer = r.to.login(3); !follow && !r.DryRun {
-			if err := r.writer.MarkPresentRole(cmd.Context()); err != nil {
-				return err
-			}
-		}
 		if err := r.confirmReplace(cmd.Context()); err != nil {
 			return err
 		}
@@ -171,9 +166,20 @@ func (r *restoring) confirmReplace(ctx context.Context) error {
 	return r.confirmFound(ctx, s, r.DryRun, func() string { return presentKeys(ctx, r.to, database) })
 }
 
+// markWriter binds the restore to the role that the cluster has now. It precedes the reading of the backup, which may take hours.
+func (r *restoring) markWriter(ctx context.Context) error {
+	if r.writer = r.to.login(3); r.DryRun {
+		return nil
+	}
+	return r.writer.MarkPresentRole(ctx)
+}
+
 // backup restores a backup as it is.
 func (r *restoring) backup(ctx context.Context) error {
 	b, err := backup.Choose(ctx, r.from.bucket, r.from.keys, r.err)
+	if err == nil {
+		err = r.markWriter(ctx)
+	}
 	if err != nil {
 		return err
 	}
@@ -206,6 +212,9 @@ func (r *restoring) plan(ctx context.Context, m archive.Moment) (*archive.Plan, 
 // moment restores a backup with the changes up to a moment.
 func (r *restoring) moment(ctx context.Context, m archive.Moment) error {
 	p, err := r.plan(ctx, m)
+	if err == nil {
+		err = r.markWriter(ctx)
+	}
 	if err != nil {
 		return err
 	}

@@ -2,8 +2,11 @@ package e2e
 
 import (
 	"context"
+	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -178,7 +181,8 @@ func TestAUserWithFewRightsCannotFollowAfterAPromotion(t *testing.T) {
 	earlier := redis.NewClient(&redis.Options{Addr: spare.Addr, Username: "plain", Password: "secret"})
 	defer earlier.Close()
 	awaitReply(ctx, t, earlier, "READONLY", "QUORD.ATTEMPT", "BEGIN", "import archive:0 into -1")
-	awaitReply(ctx, t, earlier, "NOPERM", "QUORD.ATTEMPT", "BEGIN", "restore")
+	awaitReply(ctx, t, earlier, "READONLY", "QUORD.ATTEMPT", "BEGIN", "restore")
+	awaitReply(ctx, t, earlier, "NOPERM", "QUORD.ATTEMPT", "BEGIN", "my job")
 }
 
 // An import that follows changes nothing after a promotion: neither the one that has stalled meanwhile, nor a new one.
@@ -238,9 +242,9 @@ func TestAStalledCopyEndsAtAPromotion(t *testing.T) {
 
 		f := spare.startFollower(ctx, t, source, discard)
 		f.await(ctx, "gives up the unfinished restore", 1)
-		f.await(ctx, "may not have ended", 1)
+		f.await(ctx, "changes are followed", 1)
 		f.interrupt()
-		expect(ctx, t, spare.Node, 0, "may not have ended", "standby", "promote")
+		expect(ctx, t, spare.Node, 0, "is promoted", "standby", "promote")
 		spare.do(ctx, t, "SET a new")
 		for i, f := range stalled {
 			gates[i].Open()
@@ -252,6 +256,77 @@ func TestAStalledCopyEndsAtAPromotion(t *testing.T) {
 		spare.wantAt(ctx, t, "a", "new")
 	}
 	expect(ctx, t, spare.Node, 0, "imported 1 key", "import", "--from", source.Addr, "--user", "plain", "--password", "secret")
+}
+
+// A promoted cluster refuses the copies of earlier releases. It must not take a copy of the present one for such a copy.
+func TestEachCopyWorksAfterAPromotion(t *testing.T) {
+	t.Parallel()
+	ctx := within(t, 3*time.Minute, "the copies")
+	source, other := newSite(t), newSite(t)
+	n := newCluster(t, cluster.Config{Nodes: 1, Tablets: 1, Sentinel: true}).Nodes[0]
+	spare := site{n, client(t, n), t.TempDir()}
+	source.do(ctx, t, "SET a 1")
+	source.archive(ctx, t)
+	file := filepath.Join(t.TempDir(), "keys.jsonl")
+	expect(ctx, t, source.Node, 0, "", "export", file)
+	spare.do(ctx, t, "ACL SETUSER plain on >secret ~* +@all -quord.attempt", "ACL SETUSER shop on >secret ~* +@all -@dangerous")
+	spare.startFollower(ctx, t, source).interrupt()
+	expect(ctx, t, n, 0, "is promoted", "standby", "promote")
+
+	usual, sentinel := []string{"--addr", n.Addr}, []string{"--addr", n.SentinelAddr}
+	plain, shop := []string{"--addr", "redis://plain:secret@" + n.Addr}, []string{"--addr", "redis://shop:secret@" + n.Addr}
+	copies := func(args []string, logins ...[]string) {
+		for _, login := range logins {
+			spare.do(ctx, t, "SET a new")
+			expect(ctx, t, nil, 0, "", slices.Concat(args, []string{"--dry-run"}, login)...)
+			spare.wantAt(ctx, t, "a", "new")
+			expect(ctx, t, nil, 0, "", slices.Concat(args, login)...)
+			spare.wantAt(ctx, t, "a", "1")
+		}
+	}
+	copies([]string{"import", file}, usual, sentinel, plain, shop)
+	spare.do(ctx, t, "FLUSHALL")
+	expect(ctx, t, n, 0, "", "restore", source.dest, "--at", "latest")
+	spare.wantAt(ctx, t, "a", "1")
+	folders, err := filepath.Glob(filepath.Join(source.dest, "*Z-*"))
+	must(t, err)
+	copies([]string{"restore", folders[0], "--replace"}, usual, plain)
+	copies([]string{"import", "--from", source.Addr}, usual, sentinel, plain, shop)
+	expect(ctx, t, n, 0, "would have", "standby", "follow", source.dest, "--discard-writes", "--dry-run")
+
+	// A pipe has no job, so only its set of copied keys shows that it is marked.
+	binary, err := cluster.Binary()
+	must(t, err)
+	pipe := exec.CommandContext(ctx, binary, slices.Concat([]string{"import", "-"}, sentinel)...)
+	var lines strings.Builder
+	for i := range 3000 { // a set of several parts is compared by its members
+		fmt.Fprintf(&lines, `,"0:%01000d"`, i)
+	}
+	pipe.Stdin = strings.NewReader(`{"key":"quord:imported:large","type":"set","value":["0:a"` + lines.String() + "]}\n")
+	if out, err := pipe.CombinedOutput(); err != nil {
+		t.Fatalf("the import from a pipe: %v\n%s", err, out)
+	}
+	expect(ctx, t, other.Node, 0, "imported", "import", "--from", n.Addr)
+	other.do(ctx, t, "SADD quord:imported:large surplus")
+	spare.do(ctx, t, "CONFIG RESETSTAT")
+	expect(ctx, t, other.Node, 0, "imported 1 key", "import", "--from", n.Addr)
+	if calls := spare.db.Info(ctx, "commandstats").Val(); !strings.Contains(calls, "cmdstat_smismember") {
+		t.Errorf("the import has not asked its source for members:\n%s", calls)
+	}
+	if got := other.db.SCard(ctx, "quord:imported:large").Val(); got != 3001 {
+		t.Errorf("the copy of the set has %d members", got)
+	}
+
+	gate, err := cluster.NewGate(n.Addr, "QUORD.STORE")
+	must(t, err)
+	t.Cleanup(func() { gate.Open(); _ = gate.Close() })
+	restore := startCommand(ctx, t, nil, "restore", folders[0], "--replace", "--addr", gate.Addr().String())
+	select {
+	case <-gate.Reached:
+	case <-ctx.Done():
+		t.Fatalf("the restore stores nothing:\n%s", restore.output())
+	}
+	expect(ctx, t, n, 0, "is given up", "restore", "--abandon")
 }
 
 // A promotion with the archive keeps the names of the copied users. So a user that the source deletes later is gone when the cluster

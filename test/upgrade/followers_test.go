@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/quorddb/quord/test/cluster"
 )
@@ -57,11 +58,14 @@ func (p *program) await(t *testing.T, text string) {
 // stalled or start again. Each one copies the key "a" of a database of its own.
 func TestTheCopiesOfEarlierReleasesEndAtAPromotion(t *testing.T) {
 	for i, commit := range []string{cluster.Format1, cluster.Format2, cluster.Format3, cluster.Format4} {
-		t.Run(fmt.Sprint("format ", i+1), func(t *testing.T) { testCopiesEndAtAPromotion(t, commit, i+1 >= 3) })
+		t.Run(fmt.Sprint("format ", i+1), func(t *testing.T) {
+			t.Parallel() // a refused restore tries again for a minute
+			testCopiesEndAtAPromotion(t, commit, i+1 >= 2, i+1 >= 3)
+		})
 	}
 }
 
-func testCopiesEndAtAPromotion(t *testing.T, commit string, hasAttempts bool) {
+func testCopiesEndAtAPromotion(t *testing.T, commit string, hasRestore, hasAttempts bool) {
 	old, err := cluster.Release(commit)
 	must(t, err)
 	present, err := cluster.Binary()
@@ -115,13 +119,27 @@ func testCopiesEndAtAPromotion(t *testing.T, commit string, hasAttempts bool) {
 	case <-stalled[stalledImport].ended:
 		t.Fatalf("the import has ended:\n%s", stalled[stalledImport].output())
 	}
+	folders, err := filepath.Glob(filepath.Join(dest, "*Z-*"))
+	must(t, err)
+	restore := []string{"restore", folders[0], "--replace"}
+	var stores *cluster.Gate
+	var restores []*program
+	if hasRestore {
+		stores, err = cluster.NewGate(spare.Addr, "QUORD.STORE")
+		must(t, err)
+		defer stores.Close()
+		defer stores.Open()
+		restores = append(restores, startProgram(t, old, append(restore, "--addr", stores.Addr().String())...))
+		select {
+		case <-stores.Reached:
+		case <-restores[0].ended:
+			t.Fatalf("the restore has ended:\n%s", restores[0].output())
+		}
+	}
 
 	follower := startProgram(t, present, "standby", "follow", dest, "--discard-writes", "--addr", spare.Addr)
 	follower.await(t, "changes are followed")
-	if hasAttempts { // a supervisor starts this one for the first time
-		commands = append(commands, slices.Concat(from(source.Addr, len(commands)), usual, []string{"--follow"}))
-		startProgram(t, old, commands[len(commands)-1]...).await(t, "is a standby")
-	}
+	commands = append(commands, slices.Concat(from(source.Addr, len(commands)), usual, []string{"--follow"})) // the cluster has never seen it
 	quord(t, away, spare, "standby", "promote")
 	setAll(spare, "a", "new")
 	for database := range commands {
@@ -157,6 +175,10 @@ func testCopiesEndAtAPromotion(t *testing.T, commit string, hasAttempts bool) {
 		}
 	}
 	gate.Open()
+	if hasRestore {
+		stores.Open()
+		restores = append(restores, startProgram(t, old, append(restore, usual...)...))
+	}
 	for database, p := range stalled {
 		_ = p.Process.Signal(syscall.SIGCONT) // the import may have ended
 		wantRefused("goes on", database, p)
@@ -165,7 +187,16 @@ func testCopiesEndAtAPromotion(t *testing.T, commit string, hasAttempts bool) {
 		wantRefused("starts again", database, startProgram(t, old, args...))
 	}
 
-	// A deliberate import works: that of a file, that of a source which the cluster has not seen, and each one of the present release.
+	for _, p := range restores {
+		select {
+		case <-p.ended:
+		case <-time.After(3 * time.Minute):
+			t.Fatalf("%s still runs:\n%s", p, p.output())
+		}
+		wantRefused("ends", 7, p)
+	}
+	quord(t, away, spare, "backup", t.TempDir()) // the restores have left no record
+
 	file := filepath.Join(t.TempDir(), "keys.jsonl")
 	must(t, os.WriteFile(file, []byte(`{"key":"a","type":"string","value":"imported"}`+"\n"), 0o600))
 	wantImported := func(database int, value, binary string, args ...string) {
@@ -175,13 +206,16 @@ func testCopiesEndAtAPromotion(t *testing.T, commit string, hasAttempts bool) {
 			t.Errorf("%s %q ends with %v, and leaves the value %q:\n%s", binary, args, err, got, out)
 		}
 	}
-	wantImported(0, "imported", old, slices.Concat([]string{"import", file}, usual)...)
 	if hasAttempts {
-		wantImported(7, "new", old, slices.Concat(from(source.Addr, 7), usual, []string{"--dry-run"})...)
-		wantImported(7, "1", old, slices.Concat(from(source.Addr, 7), usual)...)
-		wantImported(3, "new", present, slices.Concat(from(source.Addr, 3), plain, []string{"--dry-run"})...)
-		wantImported(3, "2", present, slices.Concat(from(source.Addr, 3), plain)...)
+		for _, login := range [][]string{usual, plain} {
+			wantRefused("names a file", 0, startProgram(t, old, slices.Concat([]string{"import", file}, login)...))
+		}
+	} else { // its commands are those of an ordinary client
+		wantImported(0, "imported", old, slices.Concat([]string{"import", file}, usual)...)
 	}
+	wantImported(0, "imported", present, slices.Concat([]string{"import", file}, usual)...)
+	wantImported(3, "new", present, slices.Concat(from(source.Addr, 3), plain, []string{"--dry-run"})...)
+	wantImported(3, "2", present, slices.Concat(from(source.Addr, 3), plain)...)
 	wantImported(1, "2", present, slices.Concat(from(source.Addr, 1), usual)...)
 	must(t, connect(t, spare, 1).Set(t.Context(), "a", "new", 0).Err())
 	wantRefused("starts after a deliberate import", 1, startProgram(t, old, commands[1]...))

@@ -172,6 +172,9 @@ func Abandon(ctx context.Context, node client.Login, endCopy func(source string)
 	}
 	switch b := s.Backups; {
 	case b.Restore != nil:
+		if err := c.login.MarkPresentRole(ctx); err != nil {
+			return nil, nil, err
+		}
 		c.begin("restore") // a stalled node must not end a later one
 		return b.Restore, nil, c.recordEnd(ctx, b.Restore)
 	case b.Standby.IsRole():

@@ -138,18 +138,23 @@ const Superseded = "SUPERSEDED"
 // ReadOnly is the Code of a write to a standby, and of an attempt that the role of a cluster forbids.
 const ReadOnly = "READONLY"
 
-// MarkPresentRole marks the login with the role that its cluster has now. So a copy that stalls cannot go on after a later promotion. A
-// standby returns its refusal. The login stays as it is at other servers, and after the errors that its next connection reports anyway.
+// MarkPresentRole marks the login with the role that its server has now. So a copy that stalls cannot go on after a later promotion. A
+// server that does not know the command gets the role 0, because it may be upgraded meanwhile. A standby returns its refusal.
+//
+// The address must be that of a server which takes the writes, not that of a Sentinel. After an error the caller must not write.
 func (l *Login) MarkPresentRole(ctx context.Context) error {
-	c := New(*l, DialTimeout)
+	c := New(*l, ReplyTimeout)
 	defer c.Close()
-	reply, err := c.Do(ctx, "QUORD.FOLLOW")
-	if present, ok := reply.(int64); ok {
-		l.Marked, l.Role = true, role.Role(present)
-	}
-	if Code(err) == ReadOnly {
+	replies, err := c.Exchange(ctx, [][]any{{"QUORD.FOLLOW"}})
+	if err != nil {
 		return err
 	}
+	refusal, refused := replies[0].(ReplyError)
+	if code := Code(refusal); refused && code != "ERR" && code != "NOPERM" {
+		return c.Explain(ctx, refusal)
+	}
+	present, _ := replies[0].(int64)
+	l.Marked, l.Role = true, role.Role(present)
 	return nil
 }
 

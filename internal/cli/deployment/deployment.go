@@ -89,6 +89,24 @@ func (d *Deployment) Refresh(ctx context.Context) ([]Master, error) {
 	return d.Masters(ctx)
 }
 
+// MarkPresentRole marks all further connections with the role of the master, as client.Login.MarkPresentRole does. An earlier mark stays.
+func (d *Deployment) MarkPresentRole(ctx context.Context) error {
+	if d.login.Marked {
+		return nil
+	}
+	masters, err := d.Refresh(ctx)
+	if err != nil {
+		return err
+	}
+	master := masters[0].Login
+	if err := master.MarkPresentRole(ctx); err != nil {
+		return err
+	}
+	d.login.Marked, d.login.Role = true, master.Role
+	d.join(masters)
+	return nil
+}
+
 // BeginAttempt supersedes the earlier writes of a job, as client.Client.BeginAttempt does. It has no effect unless the server is Quord.
 // Work without the name of a job gets no attempt.
 func (d *Deployment) BeginAttempt(ctx context.Context, job string) error {
@@ -129,12 +147,12 @@ func (d *Deployment) Attempt() uint32 { return d.attempt }
 // Unfenced reports whether BeginAttempt has found Quord, and has got no attempt.
 func (d *Deployment) Unfenced() bool { return d.unfenced }
 
-// join makes all further connections to masters join the attempt. A Sentinel knows none.
+// join makes all further connections to masters join the attempt, and gives them the mark. A Sentinel knows neither.
 func (d *Deployment) join(masters []Master) {
 	for _, m := range masters {
-		if m.Attempt != d.attempt {
+		if m.Attempt != d.attempt || m.Marked != d.login.Marked {
 			m.close()
-			m.Attempt = d.attempt
+			m.Attempt, m.Marked, m.Role = d.attempt, d.login.Marked, d.login.Role
 		}
 	}
 }

@@ -258,6 +258,13 @@ func (r *Reader) lookUp(ctx context.Context, k *Key) ([]any, error) {
 		commands[i] = []any{command, k.Name, k.element(i)[0]}
 	}
 	replies, err := r.Ask(ctx, commands)
+	if err == nil && k.Type == Set && isReadOnly(problem(replies)) { // a promoted standby keeps earlier releases from a set of copied keys
+		command = "SMISMEMBER"
+		for i := range commands {
+			commands[i][0] = command
+		}
+		replies, err = r.Ask(ctx, commands)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -269,12 +276,17 @@ func (r *Reader) lookUp(ctx context.Context, k *Key) ([]any, error) {
 			}
 			return nil, fmt.Errorf("key %q: answer to %s: %w", k.Name, command, err)
 		}
+		if list, ok := reply.([]any); ok && len(list) == 1 {
+			reply = list[0]
+		}
 		if reply != int64(0) {
 			values[i] = reply
 		}
 	}
 	return values, nil
 }
+
+func isReadOnly(err error) bool { return err != nil && strings.HasPrefix(err.Error(), "READONLY ") }
 
 // lookUpFields returns the values of the fields of a hash. pairs has the fields, each with the value that it is expected to have.
 func (r *Reader) lookUpFields(ctx context.Context, name string, pairs []string) (values []any, err error) {

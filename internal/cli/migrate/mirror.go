@@ -51,11 +51,11 @@ const mayContinue = "first copy"
 
 // AbandonFirstCopy makes the next mirror of a cluster need Replace, because programs may use the target from now on.
 func AbandonFirstCopy(ctx context.Context, target client.Login, cluster string) error {
-	if err := target.MarkPresentRole(ctx); err != nil {
-		return err
-	}
 	to := &Target{Deployment: deployment.New(target), Database: AllDatabases}
 	defer to.Close()
+	if err := to.MarkPresentRole(ctx); err != nil {
+		return err
+	}
 	m, err := toTarget(ctx, archivePrefix+cluster, to, NewProgress(io.Discard, func(string) {}))
 	if err != nil {
 		return err

@@ -118,10 +118,15 @@ func (t *Target) evicted(ctx context.Context) map[string]int64 {
 }
 
 // begin makes a cluster refuse the writes that earlier attempts to import the same source may have left at a stalled node. A pipe
-// has no name, so nothing fences its writes.
+// has no name, so only the mark of the role fences its writes.
 func (t *Target) begin(ctx context.Context, source string) error {
 	if t.DryRun {
 		return nil
+	}
+	if t.Job == "" { // a standby refuses all marks
+		if err := t.MarkPresentRole(ctx); err != nil {
+			return err
+		}
 	}
 	if source == "" {
 		return t.BeginAttempt(ctx, "")

@@ -39,7 +39,7 @@ func Follow(ctx context.Context, login client.Login, p *archive.Plan, o Options,
 		}
 	}
 	o.Source = p.Backup().Cluster
-	if err := become(ctx, c, login, &o, d); err != nil {
+	if err := become(ctx, c, &o, d); err != nil {
 		return Result{}, err
 	}
 	if err := abandonRestores(ctx, c, &o); err != nil {

@@ -40,11 +40,6 @@ func (p *Promotion) Promote(ctx context.Context) (r Result, err error) {
 	if p.standing, err = askStanding(ctx, p.cluster); err != nil {
 		return r, err
 	}
-	if p.role.IsStandby() { // an import into the source may follow the address of the programs
-		briefly, cancel := context.WithTimeout(ctx, promotionSearch)
-		warnOfImports(briefly, p.Login, p.Log, false, lastDatabase)
-		cancel()
-	}
 	switch {
 	case p.role == 0:
 		return r, errors.New("the cluster is no standby of `quord standby follow`, and takes writes")

@@ -236,3 +236,13 @@ func TestAPromotionShowsTheWarningOfTheFollower(t *testing.T) {
 		t.Errorf("the promotion returns %+v and %v, with the output %q", r, err, &n.log)
 	}
 }
+
+// Without an attempt, a stalled follower could remove the record of a restore that begins after the promotion.
+func TestAStandbyGivesUpRestoresWithinAnAttempt(t *testing.T) {
+	n := answers(map[string]string{"QUORD.STATUS": "%1 +backups %1 +restore %1 +name +all", "QUORD.ATTEMPT": ":7"})
+	o := Options{Progress: n.progress(), role: role.Standby(1)}
+	err := abandonRestores(t.Context(), n.connect(t), &o)
+	if err != nil || !n.got("QUORD.ATTEMPT BEGIN "+o.role.Job("restores")+"\nQUORD.RING\nQUORD.BACKUP RECORD RESTORE null") {
+		t.Errorf("%v, after the commands:\n%s", err, n.commands)
+	}
+}

@@ -9,7 +9,6 @@ import (
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/role"
 	"github.com/quorddb/quord/internal/cli/backup"
-	"github.com/quorddb/quord/internal/cli/client"
 )
 
 // keysWork names the job whose attempts write the keys.
@@ -127,7 +126,7 @@ func (s standing) next(source string, d Discard) (r role.Role, mustBeEmpty bool,
 }
 
 // become gives a cluster the role of a standby, and notes it in o.
-func become(ctx context.Context, c *backup.Cluster, login client.Login, o *Options, d Discard) error {
+func become(ctx context.Context, c *backup.Cluster, o *Options, d Discard) error {
 	if c.ID() == o.Source {
 		return errors.New("the archive comes from this cluster: want --addr of the standby")
 	}
@@ -144,9 +143,6 @@ func become(ctx context.Context, c *backup.Cluster, login client.Login, o *Optio
 	}
 	if mustBeEmpty {
 		err = requireEmpty(ctx, c, s.role)
-	}
-	if !mustBeEmpty && !s.role.IsStandby() {
-		warnOfImports(ctx, login, o.Log, s.role == 0, lastDatabase, 0) // a former standby has no `restore --follow`
 	}
 	if err != nil || o.DryRun {
 		return err

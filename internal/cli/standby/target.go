@@ -74,9 +74,7 @@ type Target struct {
 func Open(ctx context.Context, login client.Login, o Options) (*Target, error) {
 	t := &Target{o: o, Counts: migrate.NewProgress(o.Log, o.Show), retried: time.Now()}
 	writer := login
-	if writer.Marked = o.role == 0 && !o.DryRun; o.DryRun { // a promoted cluster shows the set of copied keys only to marked connections
-		_ = writer.MarkPresentRole(ctx) // a standby shows it to all
-	}
+	writer.Marked = o.role == 0 && !o.DryRun
 	t.server = &migrate.Target{Deployment: deployment.New(writer), Database: migrate.AllDatabases, DryRun: o.DryRun}
 	t.keys = &migrate.Mirror{
 		Match: o.Only.Match, NoFunctions: !o.Only.All(), NoIndexes: !o.Only.HasIndexes(), Replace: o.Replace, DeleteSurplus: o.DeleteSurplus,

@@ -47,38 +47,23 @@ func (c *session) fenceFollower() {
 
 // refuseFollower returns the error for a denied QUORD.ATTEMPT. The tools of earlier releases go on after NOPERM.
 func (c *session) refuseFollower(args [][]byte, denial string) string {
-	if len(args) != 3 || c.mark != 0 {
+	if len(args) != 3 || c.mark != 0 || !role.IsOfCopy(string(args[2])) {
 		return denial
 	}
-	switch known, job := c.srv.knownRole(), string(args[2]); {
-	case role.IsOfRestore(job):
-		return cmp.Or(known.Refusal(job), denial)
-	case known.IsPromoted() && role.MayFollow(job):
-		return role.ErrEarlierTool
-	}
-	return denial
+	return cmp.Or(c.srv.knownRole().RefusalWithoutMark(string(args[2])), denial)
 }
 
-// answersEarlierTool answers a command with which a tool of an earlier release that has no attempt uses its set of copied keys in a promoted
-// cluster. It reports whether the command is one.
-func (c *session) answersEarlierTool(b *batch, k *call, cmd resp.Command) bool {
-	if c.pipeline.Attempt != 0 || len(cmd.Args) < 2 || !bytes.HasPrefix(cmd.Args[1], []byte(role.CopiedPrefix)) {
+// isOfEarlierTool reports whether a command is that of an import or a restore with neither a mark nor an attempt. A promoted cluster
+// refuses it. The tablets refuse QUORD.STORE themselves.
+func (c *session) isOfEarlierTool(name string, args [][]byte) bool {
+	if c.pipeline.Attempt != 0 || len(args) < 2 {
 		return false
 	}
-	switch k.entry.name {
-	case "sadd", "persist", "pexpire":
-	case "sismember": // a dry run also asks, and a follower deletes only members
-		k = c.finishEarlier(b)
-		lookup := c.command(cmd.Args...)
-		planned, _ := b.plan.Add(&lookup, cmd.Size, c.options(b, &lookup)) // it has one key
-		if reply := b.answer(planned, nil); string(reply) != ":1\r\n" {
-			b.inline = append(b.inline, reply...)
-			return true
-		}
-	default:
-		return false
+	switch name {
+	case "sadd", "persist", "pexpire", "sismember": // after SISMEMBER, a follower deletes members, and with --delete-surplus the other keys
+		return bytes.HasPrefix(args[1], []byte(role.CopiedPrefix))
+	case "quord.backup": // the record of an unfinished restore would stop all backups
+		return len(args) > 2 && bytes.EqualFold(args[1], []byte("record")) && bytes.EqualFold(args[2], []byte("restore"))
 	}
-	k.rejected = true
-	b.inline = resp.AppendError(b.inline, role.ErrEarlierTool)
-	return true
+	return false
 }

@@ -25,14 +25,17 @@ func TestAPromotedClusterRefusesEarlierToolsWithoutAnAttempt(t *testing.T) {
 	}
 	for _, set := range []string{imported, restored} {
 		c.raw("SADD "+set+" 0:b\r\nPERSIST "+set+"\r\nPEXPIRE "+set+" 2592000000\r\n", refused+refused+refused)
-		c.raw("SISMEMBER "+set+" 0:b\r\nSISMEMBER "+set+" 0:a\r\nSCARD "+set+"\r\n", ":0\r\n"+refused+":1\r\n")
+		c.raw("SISMEMBER "+set+" 0:b\r\nSISMEMBER "+set+" 0:a\r\nSCARD "+set+"\r\n", refused+refused+":1\r\n")
 	}
 	c.wantPrefix("(error) READONLY", "QUORD.ATTEMPT", "BEGIN", "import 127.0.0.1:6379/-1 into -1")
 	c.wantPrefix("(error) READONLY", "QUORD.ATTEMPT", "BEGIN", "import archive:2a60e95b into -1")
+	c.wantPrefix("(error) READONLY", "QUORD.ATTEMPT", "BEGIN", "import host:/keys.jsonl:120 into -1")
+	c.wantPrefix("(error) READONLY", "QUORD.ATTEMPT", "BEGIN", "restore")
+	s.dial().raw("QUORD.BACKUP RECORD RESTORE {}\r\n", refused)
 
-	// A program, the import of a file that has the set, and a deliberate import of the present release.
+	// A program, and a deliberate import of the present release.
 	c.raw("SADD s 0:a\r\nSISMEMBER s 0:a\r\nDEL "+restored+"\r\n", ":1\r\n:1\r\n:1\r\n")
-	c.wantPrefix("(error) NOPERM", "QUORD.ATTEMPT", "BEGIN", "import host:/keys.jsonl:120 into -1")
+	c.wantPrefix("(error) NOPERM", "QUORD.ATTEMPT", "BEGIN", "my job")
 	c.raw("MULTI\r\nSADD "+restored+" 0:b\r\nEXEC\r\n", "+OK\r\n+QUEUED\r\n*1\r\n:1\r\n")
 	c.wantPrefix("(error) READONLY", "QUORD.FOLLOW", "0")
 	c.wantPrefix("(error) ERR syntax", "QUORD.FOLLOW", "-1")

@@ -16,7 +16,7 @@ type RoleKeeper interface {
 	Role() role.Role
 	// RaiseRole sets a higher role, and supersedes all attempts.
 	RaiseRole(to role.Role)
-	// RefuseJob returns the error reply if a job may not begin an attempt, or "". It may record the job.
+	// RefuseJob returns the error reply if a job may not begin an attempt, or "".
 	RefuseJob(job []byte) string
 	// RefusesWrites reports whether the current command is that of a client at a standby.
 	RefusesWrites() bool

@@ -21,11 +21,9 @@ const (
 	maxJobs = 256
 )
 
-func (v *writeView) attempts() []byte { return v.jobs(storedAttempts) }
-
-// jobs returns a list of jobs, which the caller must not modify. On the only replica, a damaged one counts as empty.
-func (v *writeView) jobs(kind byte) []byte {
-	key := hintPrefix(v.data.first, kind)
+// attempts returns the list, which the caller must not modify. On the only replica, a damaged one counts as empty.
+func (v *writeView) attempts() []byte {
+	key := hintPrefix(v.data.first, storedAttempts)
 	intact := v.m.Tx.err == nil
 	list := v.m.Tx.Get(key)
 	v.work += readWork + len(list)
@@ -42,39 +40,19 @@ func (v *writeView) jobs(kind byte) []byte {
 	return list
 }
 
-// jobEntry returns an element of a list of jobs.
-func jobEntry(job []byte, attempt uint32) []byte {
-	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(nil, xxh3.Hash(job)), attempt)
-}
-
-// hasJob reports whether a list has the job of an element.
-func hasJob(list, entry []byte) bool {
-	for other := range slices.Chunk(list, attemptSize) {
-		if bytes.HasPrefix(other, entry[:jobSize]) {
-			return true
-		}
-	}
-	return false
-}
-
-// addJobs appends elements to a list, in the place of those with the same jobs.
-func (v *writeView) addJobs(kind byte, entries []byte) {
+// BeginAttempt implements command.AttemptKeeper.
+func (v *writeView) BeginAttempt(job []byte, attempt uint32) {
+	own := binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(nil, xxh3.Hash(job)), attempt)
 	var list []byte
-	for other := range slices.Chunk(v.jobs(kind), attemptSize) {
-		if !hasJob(entries, other) {
+	for other := range slices.Chunk(v.attempts(), attemptSize) {
+		if !bytes.HasPrefix(other, own[:jobSize]) {
 			list = append(list, other...)
 		}
 	}
-	list = append(list, entries...)
-	list = list[max(len(list)-maxJobs*attemptSize, 0):]
-	key := hintPrefix(v.data.first, kind)
+	list = append(list[max(len(list)-(maxJobs-1)*attemptSize, 0):], own...)
+	key := hintPrefix(v.data.first, storedAttempts)
 	v.m.Tx.Set(key, kv.Seal(key, list))
 	v.written += len(list)
-}
-
-// BeginAttempt implements command.AttemptKeeper.
-func (v *writeView) BeginAttempt(job []byte, attempt uint32) {
-	v.addJobs(storedAttempts, jobEntry(job, attempt))
 	v.attempt = latestAttempt{}
 }
 

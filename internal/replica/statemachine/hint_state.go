@@ -13,7 +13,7 @@ import (
 // kind (1). The values are sealed.
 const prefixHints = 'k'
 
-// The kinds of these keys. A split copies the first six. The rejected hints stay with the lower half.
+// The kinds of these keys. A split copies the first five. The rejected hints stay with the lower half.
 const (
 	// storedDatabaseStamp, and a database of clients (1 byte): the time of its stamp (8).
 	storedDatabaseStamp = 'd'
@@ -23,8 +23,6 @@ const (
 	storedLayout = 'f'
 	// storedAttempts: see attempts.go.
 	storedAttempts = 'j'
-	// storedEarlierJobs: see role.go.
-	storedEarlierJobs = 'l'
 	// storedMark, and a hint.Stream: the fields of its mark (8 bytes each).
 	storedMark = 'm'
 	// storedRejection, and its serial (8): a hint.Rejection.

@@ -8,9 +8,6 @@ import (
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
-// The value of storedEarlierJobs is a list like that of storedAttempts. It has the jobs that have begun before the latest change of the role,
-// and the imports that a standby has refused. Its attempts have no meaning.
-
 // withRole is added to the encoded format if the role follows it.
 const withRole = 1 << 29
 
@@ -36,24 +33,16 @@ func (v *writeView) Role() role.Role { return v.m.role }
 
 // RaiseRole implements command.RoleKeeper.
 func (v *writeView) RaiseRole(to role.Role) {
-	if ended := v.attempts(); len(ended) > 0 {
-		v.addJobs(storedEarlierJobs, ended)
-	}
 	v.m.Tx.Delete(hintPrefix(v.data.first, storedAttempts))
 	v.attempt, v.m.role = latestAttempt{}, to
 }
 
-// RefuseJob implements command.RoleKeeper. An import without a mark is one of an earlier release. If the tablet knows its job from before
-// the promotion, it may be a follower that has stalled, or that a supervisor starts again.
+// RefuseJob implements command.RoleKeeper.
 func (v *writeView) RefuseJob(job []byte) string {
-	switch r := v.m.role; {
-	case r == 0 || v.marked || !role.MayFollow(string(job)):
-	case r.IsStandby():
-		v.addJobs(storedEarlierJobs, jobEntry(job, 0))
-	case hasJob(v.jobs(storedEarlierJobs), jobEntry(job, 0)):
-		return role.ErrEarlierTool
+	if v.marked {
+		return v.m.role.Refusal(string(job))
 	}
-	return v.m.role.Refusal(string(job))
+	return v.m.role.RefusalWithoutMark(string(job))
 }
 
 // RefusesWrites implements command.RoleKeeper.
@@ -70,7 +59,7 @@ func (v *writeView) noteSender(c *request.Command) {
 	v.copying = c.Attempt != 0 && !v.marked
 }
 
-// fenced returns the error if the attempt of a command is superseded, or if a standby refuses it. Otherwise it returns "".
+// fenced returns the error if the attempt of a command is superseded, or if the role refuses it. Otherwise it returns "".
 func (v *writeView) fenced(c *request.Command) string {
 	switch {
 	case v.hasMark(c):
@@ -79,6 +68,8 @@ func (v *writeView) fenced(c *request.Command) string {
 		return command.ErrSuperseded
 	case c.Attempt == 0 && v.m.role.IsStandby() && command.StandbyRefuses(c):
 		return command.ErrReadOnly
+	case c.Attempt == 0 && v.m.role.IsPromoted() && c.Spec != nil && c.Spec.Name == "quord.store":
+		return role.ErrEarlierTool
 	}
 	return ""
 }

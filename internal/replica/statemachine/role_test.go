@@ -1,9 +1,6 @@
 package statemachine
 
 import (
-	"bytes"
-	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
@@ -52,7 +49,7 @@ func TestARoleDecidesWhoWrites(t *testing.T) {
 	send(8, line("del k"), "-SUPERSEDED")
 	send(role.Role(0).Mark(), line("del k"), "-READONLY")
 	send(0, line("_role 1"), ":2") // from a stalled node
-	for job, want := range map[string]string{first: "-READONLY", restore: "-READONLY", "standby of 1": "-READONLY", "restore": "+OK"} {
+	for job, want := range map[string]string{first: "-READONLY", restore: "-READONLY", "standby of 1": "-READONLY", "other": "+OK"} {
 		send(0, words("_attempt", job, "9"), want)
 	}
 
@@ -77,38 +74,30 @@ func TestAnImportEndsWithItsRole(t *testing.T) {
 		}
 	}
 	begin := func(job string) request.Command { return words("_attempt", job, "5") }
-	const before, during, after = "import cache:6379/-1 into -1", "import cache:6379/main/3 into 5", "import /run/redis.sock/0 into -1"
-	const file, refused = "import host:/dumps/0:1234 into -1", "-" + role.ErrEarlierTool
-	promoted := role.Role(2).Mark()
-	for _, job := range []string{before, file, "restore"} {
-		send(0, begin(job), "+OK")
-	}
+	const server, file, refused = "import cache:6379/main/3 into 5", "import host:/dumps/a\nb:1234 into -1", "-" + role.ErrEarlierTool
+	promoted, store := role.Role(2).Mark(), line("quord.store k 0 damaged")
+	send(0, begin(server), "+OK")
+	send(0, store, "-ERR")
 	send(0, line("_role 1"), ":1")
-	send(0, begin(during), "-READONLY this cluster is a standby")
+	send(0, begin(server), "-READONLY this cluster is a standby")
 	for _, mark := range []uint32{role.Role(1).Mark(), promoted} {
 		send(mark, line("set k stray"), "-READONLY this cluster is a standby")
 	}
 	send(0, line("_role 2"), ":2")
-	for job, want := range map[string]string{before: refused, during: refused, after: "+OK", file: "+OK", "restore": "+OK"} {
-		send(0, begin(job), want)
+	send(0, begin("import of my program"), "+OK")
+	for _, job := range []string{server, "import unseen:6379/-1 into -1", file, "restore"} {
+		send(0, begin(job), refused)
 		send(role.Role(0).Mark(), begin(job), "-READONLY")
 		send(promoted, begin(job), "+OK")
 	}
-	for i := range maxJobs {
-		send(0, begin(fmt.Sprint("job ", i)), "+OK")
-	}
-	send(0, begin(before), refused)
+	send(0, store, refused)
+	send(5, store, "-ERR") // it is evaluated
+	send(promoted, store, "-ERR")
 	send(promoted, line("set k imported"), "+OK")
 
-	send(0, begin(after), "+OK")
 	send(0, line("_role 3"), ":3")
 	send(0, line("_role 4"), ":4")
 	send(promoted, line("set k late"), "-READONLY")
-	send(0, begin(after), refused)
-	copies, _, err := copiesOfMarks(c.store, 0, 8192)
-	if !slices.ContainsFunc(copies, func(op kv.Op) bool { return bytes.Equal(op.Key, hintPrefix(8192, storedEarlierJobs)) }) {
-		t.Errorf("the upper half of a split gets %+v: %v", copies, err)
-	}
 }
 
 // An import from a pipe would otherwise fail while the format is raised.
