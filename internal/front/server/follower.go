@@ -67,3 +67,12 @@ func (c *session) isOfEarlierTool(name string, args [][]byte) bool {
 	}
 	return false
 }
+
+// refusalOfEarlierTool returns the error for such a command. A node that takes the cluster for a standby refuses it too, because the tablets
+// may have been promoted since.
+func refusalOfEarlierTool(known role.Role) string {
+	if known.IsStandby() {
+		return command.ErrReadOnly
+	}
+	return role.ErrEarlierTool
+}

@@ -20,6 +20,13 @@ func TestAPromotedClusterRefusesEarlierToolsWithoutAnAttempt(t *testing.T) {
 	c.raw("AUTH plain secret\r\nSADD "+imported+" 0:a\r\nSADD "+restored+" 0:a\r\n", "+OK\r\n:1\r\n:1\r\n")
 	c.wantPrefix("(error) NOPERM", "QUORD.ATTEMPT", "BEGIN", "import 127.0.0.1:6379/-1 into -1")
 
+	// The node has not heard of the promotion yet, and its tablets take writes.
+	if err := n.SetParameters(t.Context(), map[string]string{admin.RoleParameter: "1"}); err != nil {
+		t.Fatal(err)
+	}
+	c.wantPrefix("(error) READONLY", "SADD", imported, "0:b")
+	c.wantPrefix("(error) READONLY", "SISMEMBER", restored, "0:b")
+
 	if err := n.SetParameters(t.Context(), map[string]string{admin.RoleParameter: "2"}); err != nil {
 		t.Fatal(err)
 	}

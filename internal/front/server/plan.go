@@ -5,7 +5,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorddb/quord/internal/base/role"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/base/slowmotion"
 	"github.com/quorddb/quord/internal/redis/command"
@@ -131,9 +130,9 @@ func (c *session) decide(b *batch, k *call, cmd resp.Command) {
 	case c.clusterAware && k.entry.handle == nil && c.replyMoved(b, spec, cmd.Args):
 		k.rejected = true
 		return
-	case b.promoted && c.isOfEarlierTool(k.entry.name, cmd.Args):
+	case b.role != 0 && c.isOfEarlierTool(k.entry.name, cmd.Args):
 		k.rejected = true
-		b.inline = resp.AppendError(b.inline, role.ErrEarlierTool)
+		b.inline = resp.AppendError(b.inline, refusalOfEarlierTool(b.role))
 		return
 	case k.entry.handle == nil:
 		c.srv.cfg.Families.Note(&c.families, uint8(c.database.Load()), spec, cmd.Args)
