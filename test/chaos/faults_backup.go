@@ -6,6 +6,8 @@ import (
 	"io"
 	"math/rand/v2"
 	"os"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorddb/quord/internal/cli/backup"
@@ -32,6 +34,7 @@ func backUp(ctx context.Context, r *round, rng *rand.Rand) error {
 	if err != nil {
 		return fmt.Errorf("KEYS before a backup: %w", err)
 	}
+	lasting = slices.DeleteFunc(lasting, func(key string) bool { return strings.HasPrefix(key, queuePrefix) }) // the last pop deletes a queue
 	dir, err := os.MkdirTemp(r.cluster.Dir, "backup")
 	if err != nil {
 		return err

@@ -227,6 +227,7 @@ const (
 	sumClients     = 2
 	batchReaders   = 2
 	batchPause     = 100 * time.Millisecond
+	queuePrefix    = "c:queue" // so the queues move with the counters
 	queueClients   = 3
 	queuePause     = 30 * time.Millisecond
 	acrossClients  = 4
@@ -253,7 +254,7 @@ func (r *round) runLoad(ctx context.Context, rng *rand.Rand, kinds []*fault, len
 	r.batches.Pause = batchPause
 	r.across = workload.NewTransactions(r.all, "t")
 	r.across.Pause = acrossPause
-	r.queues = workload.NewQueues(r.all, "c:queue", 2) // they move with the counters
+	r.queues = workload.NewQueues(r.all, queuePrefix, 2)
 	r.queues.Pause = queuePause
 	var err, missed error
 	if r.carts, err = r.newCarts(ctx); err != nil {
