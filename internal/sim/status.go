@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/request"
 )
 
 // checkStatus ends a run with an outage: some of the nodes are killed or cut off. Then the status of each running node must count the
@@ -47,7 +48,7 @@ func (w *World) MisleadingStatus() string {
 		for n := 0; len(calls[i]) < slots.Len(); n++ {
 			key := "status:" + strconv.Itoa(n)
 			if t := int(slots.Tablet(slot.Of([]byte(key)))); calls[i][t] == nil {
-				calls[i][t] = m.Ask("SET", key, "v")
+				calls[i][t] = m.setInOwnSlot(key)
 			}
 		}
 	}
@@ -70,4 +71,13 @@ func (w *World) MisleadingStatus() string {
 		}
 	}
 	return ""
+}
+
+// setInOwnSlot writes a key in a database that is not kept together, because there it would belong to another tablet.
+func (m *Machine) setInOwnSlot(key string) *Call {
+	set := Command("SET", key, "v")
+	for m.Core().Slots().Layout().Keeps(set.Database) {
+		set.Database++
+	}
+	return m.sendCommands(&Call{name: [][]string{{"SET", key, "v"}}}, []request.Command{set})
 }
