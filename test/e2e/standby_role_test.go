@@ -185,6 +185,26 @@ func TestAUserWithFewRightsCannotFollowAfterAPromotion(t *testing.T) {
 	awaitReply(ctx, t, earlier, "NOPERM", "QUORD.ATTEMPT", "BEGIN", "my job")
 }
 
+// A follower of an earlier release has noted a key at another node, and stalls. Its SET would look like that of a program.
+func TestAStalledToolOfAnEarlierReleaseKeepsAClusterFromFollowing(t *testing.T) {
+	t.Parallel()
+	ctx := within(t, 3*time.Minute, "the standby")
+	source, c := newSite(t), newCluster(t, cluster.Config{Nodes: 3})
+	spare := site{c.Nodes[0], client(t, c.Nodes[0]), ""}
+	source.do(ctx, t, "SET a 1")
+	source.archive(ctx, t)
+	earlier := redis.NewClient(&redis.Options{Addr: c.Nodes[1].Addr})
+	defer earlier.Close()
+	must(t, earlier.SAdd(ctx, "quord:imported:old", "0:a").Err())
+
+	expect(ctx, t, spare.Node, 1, "end that program", "standby", "follow", source.dest, "--discard-writes")
+	spare.do(ctx, t, "SET a writable")
+	must(t, earlier.Close())
+	until(ctx, t, func() bool { return !strings.Contains(spare.db.ClientList(ctx).Val(), "earlier-release") }, func() string { return "it stays connected" })
+	spare.startFollower(ctx, t, source, "--discard-writes")
+	spare.wantAt(ctx, t, "a", "1")
+}
+
 // An import that follows changes nothing after a promotion: neither the one that has stalled meanwhile, nor a new one.
 func TestAnImportCannotFollowAfterAPromotion(t *testing.T) {
 	t.Parallel()

@@ -7,12 +7,14 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/role"
 	"github.com/quorddb/quord/test/cluster"
 )
 
@@ -137,7 +139,16 @@ func testCopiesEndAtAPromotion(t *testing.T, commit string, hasRestore, hasAttem
 		}
 	}
 
-	follower := startProgram(t, present, "standby", "follow", dest, "--discard-writes", "--addr", spare.Addr)
+	// The cluster does not follow while these programs are connected. They must also fail if it has lost their connections.
+	follow := []string{"standby", "follow", dest, "--discard-writes", "--addr", spare.Addr}
+	startProgram(t, present, follow...).await(t, "end that program")
+	admin := connect(t, spare, 0)
+	clients, err := admin.ClientList(t.Context()).Result()
+	must(t, err)
+	for _, found := range regexp.MustCompile(`(?m)^id=(\d+) .* name=`+role.EarlierToolName+` `).FindAllStringSubmatch(clients, -1) {
+		must(t, admin.ClientKillByFilter(t.Context(), "ID", found[1]).Err())
+	}
+	follower := startProgram(t, present, follow...)
 	follower.await(t, "changes are followed")
 	commands = append(commands, slices.Concat(from(source.Addr, len(commands)), usual, []string{"--follow"})) // the cluster has never seen it
 	quord(t, away, spare, "standby", "promote")

@@ -8,6 +8,12 @@ import "regexp"
 //   - A tool with attempts names its job.
 //   - A restore records its progress in the registry, and sends QUORD.STORE.
 //   - `quord import --from` and a follower change their set of copied keys before they store keys, and read it before they delete any.
+//
+// A tool without an attempt may stall after that step, and later send its SETs on a new connection, as an ordinary client does. So a
+// cluster does not become a standby while such a tool is connected.
+
+// EarlierToolName is the name that a node gives to the connection of an import or a restore with neither a mark nor an attempt.
+const EarlierToolName = "quord-copy-of-an-earlier-release"
 
 // CopiedPrefix begins the name of the set in which `quord import --from` and a follower keep the names of the keys that they have copied.
 const CopiedPrefix = "quord:imported:"

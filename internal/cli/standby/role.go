@@ -141,16 +141,22 @@ func become(ctx context.Context, c *backup.Cluster, o *Options, d Discard) error
 	if o.role = r; r == s.role {
 		o.earlier = s.record
 	}
-	if mustBeEmpty {
-		err = requireEmpty(ctx, c, s.role)
-	}
-	if err != nil || o.DryRun {
+	check := func(present role.Role) (err error) {
+		if o.earlier == nil {
+			err = requireNoEarlierTool(ctx, c)
+		}
+		if err == nil && mustBeEmpty {
+			err = requireEmpty(ctx, c, present)
+		}
 		return err
 	}
-	if err := raise(ctx, c, r); err != nil || !mustBeEmpty {
+	if err := check(s.role); err != nil || o.DryRun {
 		return err
 	}
-	return requireEmpty(ctx, c, r) // a client may have written just before
+	if err := raise(ctx, c, r); err != nil {
+		return err
+	}
+	return check(r) // a client may have written just before
 }
 
 func requireEmpty(ctx context.Context, c *backup.Cluster, present role.Role) error {

@@ -50,7 +50,11 @@ func (c *session) refuseFollower(args [][]byte, denial string) string {
 	if len(args) != 3 || c.mark != 0 || !role.IsOfCopy(string(args[2])) {
 		return denial
 	}
-	return cmp.Or(c.srv.knownRole().RefusalWithoutMark(string(args[2])), denial)
+	known := c.srv.knownRole()
+	if c.admitEarlierTool(known) {
+		return denial
+	}
+	return cmp.Or(known.RefusalWithoutMark(string(args[2])), denial)
 }
 
 // isOfEarlierTool reports whether a command is that of an import or a restore with neither a mark nor an attempt. A promoted cluster
@@ -66,6 +70,20 @@ func (c *session) isOfEarlierTool(name string, args [][]byte) bool {
 		return len(args) > 2 && bytes.EqualFold(args[1], []byte("record")) && bytes.EqualFold(args[2], []byte("restore"))
 	}
 	return false
+}
+
+// admitEarlierTool reports whether the cluster takes such a command. Only one that was never a standby does. It names the connection, so
+// that `quord standby follow` finds the tool in CLIENT LIST.
+func (c *session) admitEarlierTool(known role.Role) bool {
+	if known != 0 {
+		return false
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.mark == 0 && c.name == "" {
+		c.name = role.EarlierToolName
+	}
+	return true
 }
 
 // refusalOfEarlierTool returns the error for such a command. A node that takes the cluster for a standby refuses it too, because the tablets

@@ -8,6 +8,32 @@ import (
 	"github.com/quorddb/quord/internal/base/role"
 )
 
+// `quord standby follow` finds a stalled tool by that name. Programs, and the tools that a promotion stops, must not get it.
+func TestEarlierToolsWithoutAnAttemptGetAName(t *testing.T) {
+	s := newTestServer(t, Config{}, newFakeNode(t, 1))
+	s.dial().want(`"OK"`, strings.Fields("ACL SETUSER plain on >secret ~* +@all -@admin")...)
+	const named = `"` + role.EarlierToolName + `"`
+	for commands, want := range map[string]string{
+		"SADD quord:imported:x 0:a":                     named,
+		"SISMEMBER quord:imported:x 0:a":                named,
+		"QUORD.ATTEMPT BEGIN restore":                   named,
+		"QUORD.ATTEMPT BEGIN mine":                      "(nil)",
+		"SADD s 0:a":                                    "(nil)",
+		"QUORD.FOLLOW;SADD quord:imported:x 0:a":        "(nil)",
+		"QUORD.FOLLOW;QUORD.ATTEMPT BEGIN restore":      "(nil)",
+		"CLIENT SETNAME mine;SADD quord:imported:x 0:a": `"mine"`,
+	} {
+		t.Run(commands, func(*testing.T) {
+			c := s.dial()
+			c.want(`"OK"`, "AUTH", "plain", "secret")
+			for command := range strings.SplitSeq(commands, ";") {
+				c.wantPrefix("", strings.Fields(command)...)
+			}
+			c.want(want, "CLIENT", "GETNAME")
+		})
+	}
+}
+
 // The commands are those with which the followers of formats 1 to 4 begin to store or delete keys if they have no attempt. Unless one of them
 // is refused, the follower undoes the writes after a promotion. Other clients must not notice that.
 func TestAPromotedClusterRefusesEarlierToolsWithoutAnAttempt(t *testing.T) {

@@ -130,7 +130,7 @@ func (c *session) decide(b *batch, k *call, cmd resp.Command) {
 	case c.clusterAware && k.entry.handle == nil && c.replyMoved(b, spec, cmd.Args):
 		k.rejected = true
 		return
-	case b.role != 0 && c.isOfEarlierTool(k.entry.name, cmd.Args):
+	case c.isOfEarlierTool(k.entry.name, cmd.Args) && !c.admitEarlierTool(b.role):
 		k.rejected = true
 		b.inline = resp.AppendError(b.inline, refusalOfEarlierTool(b.role))
 		return
