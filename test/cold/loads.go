@@ -116,13 +116,16 @@ func (t *trial) longStrings(ctx context.Context) error {
 	return nil
 }
 
-// manyKeys measures one client's MGET.
+// manyKeys measures one client's MGET, when the compactions for earlier writes have ended.
 func (t *trial) manyKeys(ctx context.Context) error {
+	if err := t.awaitRest(ctx); err != nil {
+		return err
+	}
 	c := command("MGET" + strings.Repeat(" "+anyKey, 100))
 	c.Clients = 1
 	report, err := t.load(ctx, t.fresh(c))
 	took := time.Duration(report.Latency.All.P50) * time.Microsecond
-	t.note("One client's MGET of 100 keys takes %s, as long as %.0f reads one after the other.", took.Round(time.Millisecond), float64(took)/float64(t.oneRead))
+	t.note("Without compactions, one client's MGET of 100 keys takes %s, as long as %.0f reads one after the other.", took.Round(time.Millisecond), float64(took)/float64(t.oneRead))
 	return err
 }
 
