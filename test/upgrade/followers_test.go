@@ -7,14 +7,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
-	"github.com/quorddb/quord/internal/base/role"
 	"github.com/quorddb/quord/test/cluster"
 )
 
@@ -72,7 +70,7 @@ func testCopiesEndAtAPromotion(t *testing.T, commit string, hasRestore, hasAttem
 	must(t, err)
 	present, err := cluster.Binary()
 	must(t, err)
-	home, away := prepare(t, cluster.Config{Nodes: 1, Tablets: 1}), prepare(t, cluster.Config{Nodes: 1, Tablets: 4})
+	home, away := prepare(t, cluster.Config{Nodes: 1, Tablets: 1}), prepare(t, cluster.Config{Nodes: 2, Tablets: 4})
 	must(t, home.StartAll(step(t, "starting the source")))
 	must(t, away.StartAll(step(t, "starting the standby")))
 	source, spare, dest := home.Nodes[0], away.Nodes[0], t.TempDir()
@@ -139,15 +137,10 @@ func testCopiesEndAtAPromotion(t *testing.T, commit string, hasRestore, hasAttem
 		}
 	}
 
-	// The cluster does not follow while these programs are connected. They must also fail if it has lost their connections.
-	follow := []string{"standby", "follow", dest, "--discard-writes", "--addr", spare.Addr}
+	// The cluster does not follow while these programs are connected. They must also fail if it overlooks them.
+	follow := []string{"standby", "follow", dest, "--discard-writes", "--addr", away.Nodes[1].Addr}
 	startProgram(t, present, follow...).await(t, "end that program")
-	admin := connect(t, spare, 0)
-	clients, err := admin.ClientList(t.Context()).Result()
-	must(t, err)
-	for _, found := range regexp.MustCompile(`(?m)^id=(\d+) .* name=`+role.EarlierToolName+` `).FindAllStringSubmatch(clients, -1) {
-		must(t, admin.ClientKillByFilter(t.Context(), "ID", found[1]).Err())
-	}
+	quord(t, away, away.Nodes[1], "set", "clients", "own")
 	follower := startProgram(t, present, follow...)
 	follower.await(t, "changes are followed")
 	commands = append(commands, slices.Concat(from(source.Addr, len(commands)), usual, []string{"--follow"})) // the cluster has never seen it
