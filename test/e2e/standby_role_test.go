@@ -199,6 +199,8 @@ func TestAStalledToolOfAnEarlierReleaseKeepsAClusterFromFollowing(t *testing.T) 
 
 	expect(ctx, t, spare.Node, 1, "end that program", "standby", "follow", source.dest, "--discard-writes")
 	spare.do(ctx, t, "SET a writable")
+	spare.do(ctx, t, "QUORD.STANDBY 1") // as if the program had come while the role changed
+	expect(ctx, t, spare.Node, 1, "repeat the command\nquord: the cluster refuses writes until", "standby", "follow", source.dest, "--discard-writes")
 	must(t, earlier.Close())
 	until(ctx, t, func() bool { return !strings.Contains(spare.db.ClientList(ctx).Val(), "earlier-release") }, func() string { return "it stays connected" })
 	spare.startFollower(ctx, t, source, "--discard-writes")

@@ -146,7 +146,10 @@ func become(ctx context.Context, c *backup.Cluster, o *Options, d Discard) error
 			err = requireNoEarlierTool(ctx, c)
 		}
 		if err == nil && mustBeEmpty {
-			err = requireEmpty(ctx, c, present)
+			err = requireEmpty(ctx, c)
+		}
+		if err != nil && present.IsStandby() {
+			return fmt.Errorf("%w\nthe cluster refuses writes until `quord standby promote --force`", err)
 		}
 		return err
 	}
@@ -159,14 +162,10 @@ func become(ctx context.Context, c *backup.Cluster, o *Options, d Discard) error
 	return check(r) // a client may have written just before
 }
 
-func requireEmpty(ctx context.Context, c *backup.Cluster, present role.Role) error {
+func requireEmpty(ctx context.Context, c *backup.Cluster) error {
 	keys, err := c.CountKeys(ctx)
 	if err != nil || keys == 0 {
 		return err
 	}
-	err = fmt.Errorf("the cluster is not empty (keys: %d): want --discard-writes to replace its keys. With --dry-run, that names those which would be lost", keys)
-	if present.IsStandby() {
-		return fmt.Errorf("%w\nit refuses writes until `quord standby promote --force`", err)
-	}
-	return err
+	return fmt.Errorf("the cluster is not empty (keys: %d): want --discard-writes to replace its keys. With --dry-run, that names those which would be lost", keys)
 }

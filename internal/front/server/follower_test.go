@@ -32,6 +32,9 @@ func TestEarlierToolsWithoutAnAttemptGetAName(t *testing.T) {
 			c.want(want, "CLIENT", "GETNAME")
 		})
 	}
+	restore := s.dial()
+	restore.wantPrefix("", "QUORD.BACKUP", "RECORD", "RESTORE", "{}")
+	restore.want(named, "CLIENT", "GETNAME")
 }
 
 // The commands are those with which the followers of formats 1 to 4 begin to store or delete keys if they have no attempt. Unless one of them
