@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/cli/bench"
 	"github.com/quorddb/quord/test/cluster"
 )
 
@@ -22,6 +24,8 @@ const (
 	spreadTablets = 2 * (manyNodes - 1)
 	// settledFor is how long a grown cluster has to be without a change.
 	settledFor = 4 * time.Second
+	// spreadsWithin is the time for all rounds of splits. With little data, each round needs half a minute of load.
+	spreadsWithin = 5 * time.Minute
 	// growsWithin bounds the time for the growth.
 	growsWithin = 10 * time.Minute
 	// A measurement begins after warmRounds operations for each that is under way, and has at least leastRounds. Capped nodes need
@@ -42,11 +46,11 @@ type growthRow struct {
 }
 
 var growthRows = []growthRow{
-	{"GET of one key", singleKeys(1, 0), true, time.Minute, 3.0},
-	{"SET of one key", singleKeys(0, 1), false, time.Minute, 2.6},
-	{tenKeysRow, tenKeys, true, time.Minute, 1.5},
-	{"24 BullMQ queues", manyQueues, false, 100 * time.Second, 2.5},
-	{"24 queues, a worker each", singleWorkers, false, 100 * time.Second, 2.5},
+	{"GET of one key", singleKeys(1, 0), true, spreadsWithin, 3.0},
+	{"SET of one key", singleKeys(0, 1), false, spreadsWithin, 2.6},
+	{tenKeysRow, tenKeys, true, spreadsWithin, 1.5},
+	{"24 BullMQ queues", manyQueues, false, spreadsWithin, 2.5},
+	{"24 queues, a worker each", singleWorkers, false, spreadsWithin, 2.5},
 	{"MULTI of two random keys", twoKeys, false, 0, 1.0},
 }
 
@@ -88,9 +92,9 @@ func (g *growing) Prepare(ctx context.Context, o options, l load) error {
 	ctx, cancel := context.WithTimeout(ctx, growsWithin)
 	defer cancel()
 	running, stop := context.WithCancel(ctx)
-	ended := make(chan error, 1)
+	addrs, ended := g.addrs, make(chan error, 1)
 	go func() {
-		_, err := g.row.program(running, o, g.addrs, func(int64) {})
+		_, err := g.row.program(running, o, addrs, func(int64) {})
 		if f, ok := errors.AsType[failures](err); ok {
 			fmt.Println(" during the growth,", f)
 			g.failed, err = f.Failed(), nil
@@ -98,6 +102,14 @@ func (g *growing) Prepare(ctx context.Context, o options, l load) error {
 		cancel()
 		ended <- err
 	}()
+	var reading sync.WaitGroup
+	defer reading.Wait()
+	reading.Go(func() { // a few cores do not run enough jobs for a split. If these reads fail, the table shows few tablets
+		_, _ = bench.Run(running, bench.Config{
+			Addrs: addrs, Clients: 4, Pipeline: 50, Rate: 10_000, Duration: growsWithin, Command: fields("EXISTS absent:__rand_int__"),
+			Keys: uint64(o.keys), MinSize: o.size, MaxSize: o.size,
+		})
+	})
 	begun := time.Now()
 	err := g.grow(ctx)
 	stop()
