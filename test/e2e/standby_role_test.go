@@ -168,6 +168,7 @@ func TestAUserWithFewRightsCannotFollowAfterAPromotion(t *testing.T) {
 	spare.wantAt(ctx, t, "a", "2")
 	must(t, stalled.Process.Signal(syscall.SIGSTOP))
 
+	spare.forgetCopies(ctx, t, source, "15")
 	f := spare.startFollower(ctx, t, source, "--discard-writes")
 	expect(ctx, t, spare.Node, 0, "is promoted", "standby", "promote")
 	must(t, f.Wait())
@@ -185,7 +186,15 @@ func TestAUserWithFewRightsCannotFollowAfterAPromotion(t *testing.T) {
 	awaitReply(ctx, t, earlier, "NOPERM", "QUORD.ATTEMPT", "BEGIN", "my job")
 }
 
-// A follower of an earlier release has noted a key at another node, and stalls. Its SET would look like that of a program.
+// forgetCopies tells a cluster that its imports and followers have ended, as the error of `quord standby follow` advises.
+func (s site) forgetCopies(ctx context.Context, t *testing.T, source site, database string) {
+	t.Helper()
+	expect(ctx, t, s.Node, 1, "`quord del --db "+database+" --match 'quord:imported:*'`", "standby", "follow", source.dest, "--discard-writes")
+	expect(ctx, t, s.Node, 0, "", "del", "--db", database, "--match", "quord:imported:*")
+}
+
+// Followers of an earlier release have noted a key at another node, and stall. Their SETs would look like those of a program.
+// One has lost its connection.
 func TestAStalledToolOfAnEarlierReleaseKeepsAClusterFromFollowing(t *testing.T) {
 	t.Parallel()
 	ctx := within(t, 3*time.Minute, "the standby")
@@ -196,14 +205,23 @@ func TestAStalledToolOfAnEarlierReleaseKeepsAClusterFromFollowing(t *testing.T) 
 	earlier := redis.NewClient(&redis.Options{Addr: c.Nodes[1].Addr})
 	defer earlier.Close()
 	must(t, earlier.SAdd(ctx, "quord:imported:old", "0:a").Err())
+	lost := redis.NewClient(&redis.Options{Addr: c.Nodes[1].Addr, DB: 15})
+	must(t, lost.SAdd(ctx, "quord:imported:lost", "0:a").Err())
+	must(t, lost.Expire(ctx, "quord:imported:lost", time.Hour).Err()) // as if its user could not send PERSIST
+	must(t, lost.Close())
+	expect(ctx, t, spare.Node, 0, "", "set", "clients", "own")
 
+	spare.forgetCopies(ctx, t, source, "15")
+	spare.forgetCopies(ctx, t, source, "0")
 	expect(ctx, t, spare.Node, 1, "end that program", "standby", "follow", source.dest, "--discard-writes")
 	spare.do(ctx, t, "SET a writable")
 	spare.do(ctx, t, "QUORD.STANDBY 1") // as if the program had come while the role changed
 	expect(ctx, t, spare.Node, 1, "repeat the command\nquord: the cluster refuses writes until", "standby", "follow", source.dest, "--discard-writes")
 	must(t, earlier.Close())
-	until(ctx, t, func() bool { return !strings.Contains(spare.db.ClientList(ctx).Val(), "earlier-release") }, func() string { return "it stays connected" })
-	spare.startFollower(ctx, t, source, "--discard-writes")
+	other := client(t, c.Nodes[1])
+	until(ctx, t, func() bool { return !strings.Contains(other.ClientList(ctx).Val(), "earlier-release") }, func() string { return "it stays connected" })
+	must(t, c.Nodes[2].Kill())
+	spare.startFollower(ctx, t, source, "--discard-writes").await(ctx, "that uses this node", 1)
 	spare.wantAt(ctx, t, "a", "1")
 }
 
@@ -218,6 +236,7 @@ func TestAnImportCannotFollowAfterAPromotion(t *testing.T) {
 	stalled.await(ctx, "changes are followed", 1)
 	must(t, stalled.Process.Signal(syscall.SIGSTOP))
 
+	spare.forgetCopies(ctx, t, source, "15")
 	f := spare.startFollower(ctx, t, source, "--discard-writes")
 	must(t, f.Process.Signal(syscall.SIGTERM))
 	must(t, f.Wait())
@@ -262,6 +281,9 @@ func TestAStalledCopyEndsAtAPromotion(t *testing.T) {
 		stall("\nSET\r", "import", "--from", source.Addr)
 		stall("\nSET\r", "import", file, "--user", "plain", "--password", "secret")
 
+		if discard == "--discard-writes" { // the cluster was never a standby
+			spare.forgetCopies(ctx, t, source, "15")
+		}
 		f := spare.startFollower(ctx, t, source, discard)
 		f.await(ctx, "gives up the unfinished restore", 1)
 		f.await(ctx, "changes are followed", 1)

@@ -70,7 +70,7 @@ func testCopiesEndAtAPromotion(t *testing.T, commit string, hasRestore, hasAttem
 	must(t, err)
 	present, err := cluster.Binary()
 	must(t, err)
-	home, away := prepare(t, cluster.Config{Nodes: 1, Tablets: 1}), prepare(t, cluster.Config{Nodes: 2, Tablets: 4})
+	home, away := prepare(t, cluster.Config{Nodes: 1, Tablets: 1}), prepare(t, cluster.Config{Nodes: 3, Tablets: 4})
 	must(t, home.StartAll(step(t, "starting the source")))
 	must(t, away.StartAll(step(t, "starting the standby")))
 	source, spare, dest := home.Nodes[0], away.Nodes[0], t.TempDir()
@@ -137,12 +137,18 @@ func testCopiesEndAtAPromotion(t *testing.T, commit string, hasRestore, hasAttem
 		}
 	}
 
-	// The cluster does not follow while these programs are connected. They must also fail if it overlooks them.
+	// The cluster does not follow while it has the sets of these programs, or their connections. They must also fail if it overlooks both.
 	follow := []string{"standby", "follow", dest, "--discard-writes", "--addr", away.Nodes[1].Addr}
+	startProgram(t, present, follow...).await(t, "make sure that it has ended")
+	for _, database := range []string{"0", "15"} {
+		quord(t, away, spare, "del", "--db", database, "--match", "quord:imported:*")
+	}
 	startProgram(t, present, follow...).await(t, "end that program")
-	quord(t, away, away.Nodes[1], "set", "clients", "own")
+	must(t, spare.Pause())
 	follower := startProgram(t, present, follow...)
+	follower.await(t, "that uses this node")
 	follower.await(t, "changes are followed")
+	must(t, spare.Resume())
 	commands = append(commands, slices.Concat(from(source.Addr, len(commands)), usual, []string{"--follow"})) // the cluster has never seen it
 	quord(t, away, spare, "standby", "promote")
 	setAll(spare, "a", "new")

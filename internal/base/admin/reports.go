@@ -46,6 +46,8 @@ type Clients struct {
 	Groups      []ClientGroup `json:"groups"`
 	Connections []Connection  `json:"connections"`
 	Missing     []MissingNode `json:"missing_nodes"`
+	// EarlierTool is one of the connections with the name role.EarlierToolName, or nil. The lists above may be too short to show it.
+	EarlierTool *Connection `json:"earlier_tool,omitempty"`
 }
 
 // ClientGroup sums up the connections with the same host, user, name and library.

@@ -10,7 +10,7 @@ import "regexp"
 //   - `quord import --from` and a follower change their set of copied keys before they store keys, and read it before they delete any.
 //
 // A tool without an attempt may stall after that step, and later send its SETs on a new connection, as an ordinary client does. So a
-// cluster does not become a standby while such a tool is connected.
+// cluster does not become a standby while such a tool is connected, or while it has a set of copied keys. The set outlasts the connection.
 
 // EarlierToolName is the name that a node gives to the connection of an import or a restore with neither a mark nor an attempt.
 const EarlierToolName = "quord-copy-of-an-earlier-release"

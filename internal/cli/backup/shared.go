@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorddb/quord/internal/cli/bucket"
 	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/cli/keycopy"
 	"github.com/quorddb/quord/internal/redis/parts"
 )
 
@@ -61,6 +62,28 @@ func (c *Cluster) Ask(ctx context.Context, into any, command ...any) error {
 
 // CountKeys returns the number of keys in all databases.
 func (c *Cluster) CountKeys(ctx context.Context) (int64, error) { return c.c.countKeys(ctx) }
+
+// Keys returns the names of the keys of a database that match a pattern.
+func (c *Cluster) Keys(ctx context.Context, database int, match string) (all []string, err error) {
+	err = c.c.try(ctx, func(node *client.Client) error {
+		all = nil
+		ask := func(ctx context.Context, commands [][]any) ([]any, error) {
+			replies, err := node.Exchange(ctx, slices.Concat([][]any{{"SELECT", database}}, commands, [][]any{{"SELECT", 0}}))
+			if err != nil {
+				return nil, err
+			}
+			if refusal, refused := replies[0].(client.ReplyError); refused {
+				return nil, refusal
+			}
+			return replies[1 : len(replies)-1], nil
+		}
+		return keycopy.Scan(ctx, ask, match, func(names []string) error {
+			all = append(all, names...)
+			return nil
+		})
+	})
+	return all, err
+}
 
 // Policies returns the keyspaces and the users as encoded items.
 func (c *Cluster) Policies(ctx context.Context) ([]byte, error) { return c.c.policies(ctx) }

@@ -3,28 +3,46 @@ package standby
 import (
 	"context"
 	"fmt"
-	"strings"
+	"io"
 
+	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/role"
 	"github.com/quorddb/quord/internal/cli/backup"
+	"github.com/quorddb/quord/internal/redis/record"
 )
 
-// requireNoEarlierTool returns an error while an import or a restore is connected that no promotion could stop. See package role.
-func requireNoEarlierTool(ctx context.Context, c *backup.Cluster) error {
-	reply, err := c.Do(ctx, "CLIENT", "LIST")
-	if err != nil {
+// This file looks for the imports and restores that no promotion could stop. See package role.
+
+// requireNoCopiedKeys returns an error while the cluster has the set of an import or a follower. That program may have stalled and lost
+// its connection, and only the user can know whether it has ended.
+func requireNoCopiedKeys(ctx context.Context, c *backup.Cluster) error {
+	const match = role.CopiedPrefix + "*"
+	for _, database := range []int{record.Databases - 1, 0} { // a user without CONFIG GET keeps the set in database 0
+		sets, err := c.Keys(ctx, database, match)
+		if err != nil {
+			return fmt.Errorf("look for imports and restores of earlier releases: %w", err)
+		}
+		if len(sets) > 0 {
+			return fmt.Errorf("an import or a follower has copied keys into this cluster, and has left the set %.200q. If it is of an earlier "+
+				"release and still runs, it could overwrite keys after the promotion\nmake sure that it has ended, and is not just suspended. "+
+				"Then run `quord del --db %d --match '%s'` at this cluster, and repeat the command", sets[0], database, match)
+		}
+	}
+	return nil
+}
+
+// requireNoEarlierTool returns an error while such a program is connected to a node. It warns of the nodes that do not answer.
+func requireNoEarlierTool(ctx context.Context, c *backup.Cluster, log io.Writer) error {
+	var clients admin.Clients
+	if err := c.Ask(ctx, &clients, "QUORD.CLIENTS", "COUNT", 1); err != nil {
 		return fmt.Errorf("look for imports and restores of earlier releases: %w", err)
 	}
-	for line := range strings.Lines(fmt.Sprint(reply)) {
-		fields := map[string]string{}
-		for field := range strings.FieldsSeq(line) {
-			name, value, _ := strings.Cut(field, "=")
-			fields[name] = value
-		}
-		if fields["name"] == role.EarlierToolName {
-			return fmt.Errorf("an import or a restore of an earlier release is connected from %.100q to %.100q, and could overwrite keys after "+
-				"the promotion: end that program, also if it is suspended, and repeat the command", fields["addr"], fields["laddr"])
-		}
+	if tool := clients.EarlierTool; tool != nil {
+		return fmt.Errorf("an import or a restore of an earlier release is connected from %.100q to the node %.8s, and could overwrite keys after "+
+			"the promotion: end that program, also if it is suspended, and repeat the command", tool.Addr, tool.Node)
+	}
+	for _, n := range clients.Missing {
+		fmt.Fprintf(log, "quord: warning: %q %s: before the promotion, end each import or restore of an earlier release that uses this node\n", n.Addr, n.Why)
 	}
 	return nil
 }

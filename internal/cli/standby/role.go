@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/role"
@@ -141,9 +142,14 @@ func become(ctx context.Context, c *backup.Cluster, o *Options, d Discard) error
 	if o.role = r; r == s.role {
 		o.earlier = s.record
 	}
-	check := func(present role.Role) (err error) {
+	if s.role == 0 { // later, the cluster refuses the earlier tools at their first use of the set
+		if err := requireNoCopiedKeys(ctx, c); err != nil {
+			return err
+		}
+	}
+	check := func(present role.Role, log io.Writer) (err error) {
 		if o.earlier == nil {
-			err = requireNoEarlierTool(ctx, c)
+			err = requireNoEarlierTool(ctx, c, log)
 		}
 		if err == nil && mustBeEmpty {
 			err = requireEmpty(ctx, c)
@@ -153,13 +159,13 @@ func become(ctx context.Context, c *backup.Cluster, o *Options, d Discard) error
 		}
 		return err
 	}
-	if err := check(s.role); err != nil || o.DryRun {
+	if err := check(s.role, o.Log); err != nil || o.DryRun {
 		return err
 	}
 	if err := raise(ctx, c, r); err != nil {
 		return err
 	}
-	return check(r) // a client may have written just before
+	return check(r, io.Discard) // a client may have written just before
 }
 
 func requireEmpty(ctx context.Context, c *backup.Cluster) error {

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/role"
 )
 
 // leastGroups is the number of groups that a node reports at least. A group that is small on each node may be large in all.
@@ -15,6 +16,7 @@ const leastGroups = 200
 func ownClients(all []admin.Connection, rows int) answer {
 	rows = min(rows, MaxCount)
 	groups := make([]admin.ClientGroup, len(all))
+	var earlierTool *admin.Connection
 	for i := range all {
 		c := &all[i]
 		c.Name, c.Library = shortened(c.Name, maxName), shortened(c.Library, maxName)
@@ -25,8 +27,12 @@ func ownClients(all []admin.Connection, rows int) answer {
 		if c.Blocked {
 			groups[i].Blocked = 1
 		}
+		if c.Name == role.EarlierToolName {
+			found := *c // busiest reorders the list
+			earlierTool = &found
+		}
 	}
-	return answer{Total: len(all), Groups: largestGroups(groups, max(rows, leastGroups)), Connections: busiest(all, rows)}
+	return answer{Total: len(all), Groups: largestGroups(groups, max(rows, leastGroups)), Connections: busiest(all, rows), EarlierTool: earlierTool}
 }
 
 // largestGroups adds up the groups that have the same names, and returns the n largest ones.
@@ -71,6 +77,9 @@ func (r *Reports) Clients(ctx context.Context, v Viewer, count int) (admin.Clien
 		for _, c := range a.Connections {
 			c.Node = a.node
 			out.Connections = append(out.Connections, c)
+		}
+		if a.EarlierTool != nil {
+			out.EarlierTool, a.EarlierTool.Node = a.EarlierTool, a.node
 		}
 	}
 	out.Groups, out.Connections = largestGroups(out.Groups, count), busiest(out.Connections, count)

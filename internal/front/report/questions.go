@@ -70,6 +70,7 @@ type answer struct {
 	Slow        []Slow              `json:"slow,omitempty"`
 	Groups      []admin.ClientGroup `json:"groups,omitempty"`
 	Connections []admin.Connection  `json:"connections,omitempty"`
+	EarlierTool *admin.Connection   `json:"earlier_tool,omitempty"`
 	Changes     []Change            `json:"changes,omitempty"`
 
 	node string

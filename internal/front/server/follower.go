@@ -73,7 +73,7 @@ func (c *session) isOfEarlierTool(name string, args [][]byte) bool {
 }
 
 // admitEarlierTool reports whether the cluster takes such a command. Only one that was never a standby does. It names the connection, so
-// that `quord standby follow` finds the tool in CLIENT LIST.
+// that `quord standby follow` finds the tool by QUORD.CLIENTS.
 func (c *session) admitEarlierTool(known role.Role) bool {
 	if known != 0 {
 		return false
