@@ -193,8 +193,31 @@ func (s site) forgetCopies(ctx context.Context, t *testing.T, source site, datab
 	expect(ctx, t, s.Node, 0, "", "del", "--db", database, "--match", "quord:imported:*")
 }
 
-// Followers of an earlier release have noted a key at another node, and stall. Their SETs would look like those of a program.
-// One has lost its connection.
+// Two followers of an earlier release have noted a key, and have lost their connections. One of them could not send CONFIG GET.
+func TestTheSetOfAnEarlierFollowerKeepsAClusterFromFollowing(t *testing.T) {
+	t.Parallel()
+	ctx := within(t, 3*time.Minute, "the standby")
+	source, spare := newSite(t), newSite(t)
+	source.do(ctx, t, "SET a 1")
+	source.archive(ctx, t)
+	for _, database := range []int{0, 15} {
+		lost := redis.NewClient(&redis.Options{Addr: spare.Addr, DB: database})
+		must(t, lost.SAdd(ctx, "quord:imported:old", "0:a").Err())
+		must(t, lost.Expire(ctx, "quord:imported:old", time.Hour).Err()) // as if its user could not send PERSIST
+		must(t, lost.Close())
+	}
+	until(ctx, t, func() bool { return !strings.Contains(spare.db.ClientList(ctx).Val(), "earlier-release") }, func() string { return "they stay connected" })
+
+	expect(ctx, t, spare.Node, 1, "not empty", "standby", "follow", source.dest)
+	expect(ctx, t, spare.Node, 0, "without --dry-run, this is an error", "standby", "follow", source.dest, "--discard-writes", "--dry-run")
+	spare.forgetCopies(ctx, t, source, "15")
+	spare.do(ctx, t, "SET a writable")
+	spare.forgetCopies(ctx, t, source, "0")
+	spare.startFollower(ctx, t, source, "--discard-writes")
+	spare.wantAt(ctx, t, "a", "1")
+}
+
+// A follower of an earlier release has noted a key at another node, and stalls. Its SET would look like that of a program.
 func TestAStalledToolOfAnEarlierReleaseKeepsAClusterFromFollowing(t *testing.T) {
 	t.Parallel()
 	ctx := within(t, 3*time.Minute, "the standby")
@@ -205,14 +228,8 @@ func TestAStalledToolOfAnEarlierReleaseKeepsAClusterFromFollowing(t *testing.T) 
 	earlier := redis.NewClient(&redis.Options{Addr: c.Nodes[1].Addr})
 	defer earlier.Close()
 	must(t, earlier.SAdd(ctx, "quord:imported:old", "0:a").Err())
-	lost := redis.NewClient(&redis.Options{Addr: c.Nodes[1].Addr, DB: 15})
-	must(t, lost.SAdd(ctx, "quord:imported:lost", "0:a").Err())
-	must(t, lost.Expire(ctx, "quord:imported:lost", time.Hour).Err()) // as if its user could not send PERSIST
-	must(t, lost.Close())
 	expect(ctx, t, spare.Node, 0, "", "set", "clients", "own")
 
-	spare.forgetCopies(ctx, t, source, "15")
-	spare.forgetCopies(ctx, t, source, "0")
 	expect(ctx, t, spare.Node, 1, "end that program", "standby", "follow", source.dest, "--discard-writes")
 	spare.do(ctx, t, "SET a writable")
 	spare.do(ctx, t, "QUORD.STANDBY 1") // as if the program had come while the role changed

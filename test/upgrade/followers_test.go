@@ -137,14 +137,14 @@ func testCopiesEndAtAPromotion(t *testing.T, commit string, hasRestore, hasAttem
 		}
 	}
 
-	// The cluster does not follow while it has the sets of these programs, or their connections. They must also fail if it overlooks both.
+	// The cluster does not follow while it finds the connections of these programs, or their sets. They must also fail if it overlooks both.
 	follow := []string{"standby", "follow", dest, "--discard-writes", "--addr", away.Nodes[1].Addr}
-	startProgram(t, present, follow...).await(t, "make sure that it has ended")
-	for _, database := range []string{"0", "15"} {
-		quord(t, away, spare, "del", "--db", database, "--match", "quord:imported:*")
-	}
 	startProgram(t, present, follow...).await(t, "end that program")
 	must(t, spare.Pause())
+	startProgram(t, present, follow...).await(t, "has left the set")
+	for _, database := range []string{"0", "15"} {
+		quord(t, away, away.Nodes[1], "del", "--db", database, "--match", "quord:imported:*")
+	}
 	follower := startProgram(t, present, follow...)
 	follower.await(t, "that uses this node")
 	follower.await(t, "changes are followed")

@@ -8,6 +8,7 @@ import "regexp"
 //   - A tool with attempts names its job.
 //   - A restore records its progress in the registry, and sends QUORD.STORE.
 //   - `quord import --from` and a follower change their set of copied keys before they store keys, and read it before they delete any.
+//     Those of formats 1 and 2 remove elements of large collections without that step.
 //
 // A tool without an attempt may stall after that step, and later send its SETs on a new connection, as an ordinary client does. So a
 // cluster does not become a standby while such a tool is connected, or while it has a set of copied keys. The set outlasts the connection.

@@ -14,19 +14,24 @@ import (
 // This file looks for the imports and restores that no promotion could stop. See package role.
 
 // requireNoCopiedKeys returns an error while the cluster has the set of an import or a follower. That program may have stalled and lost
-// its connection, and only the user can know whether it has ended.
-func requireNoCopiedKeys(ctx context.Context, c *backup.Cluster) error {
+// its connection, and only the user can know whether it has ended. A dry run only warns, so that it can name the losses before any deletion.
+func requireNoCopiedKeys(ctx context.Context, c *backup.Cluster, o *Options) error {
 	const match = role.CopiedPrefix + "*"
 	for _, database := range []int{record.Databases - 1, 0} { // a user without CONFIG GET keeps the set in database 0
 		sets, err := c.Keys(ctx, database, match)
 		if err != nil {
 			return fmt.Errorf("look for imports and restores of earlier releases: %w", err)
 		}
-		if len(sets) > 0 {
-			return fmt.Errorf("an import or a follower has copied keys into this cluster, and has left the set %.200q. If it is of an earlier "+
-				"release and still runs, it could overwrite keys after the promotion\nmake sure that it has ended, and is not just suspended. "+
-				"Then run `quord del --db %d --match '%s'` at this cluster, and repeat the command", sets[0], database, match)
+		if len(sets) == 0 {
+			continue
 		}
+		refusal := fmt.Errorf("an import or a follower has left the set %.200q, and a program of an earlier release could overwrite keys after the "+
+			"promotion: make sure that each such program has ended, and that no supervisor starts it again. "+
+			"Then run `quord del --db %d --match '%s'` at this cluster, and repeat the command", sets[0], database, match)
+		if !o.DryRun {
+			return refusal
+		}
+		fmt.Fprintf(o.Log, "quord: warning: without --dry-run, this is an error: %v\n", refusal)
 	}
 	return nil
 }

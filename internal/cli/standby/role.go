@@ -142,11 +142,6 @@ func become(ctx context.Context, c *backup.Cluster, o *Options, d Discard) error
 	if o.role = r; r == s.role {
 		o.earlier = s.record
 	}
-	if s.role == 0 { // later, the cluster refuses the earlier tools at their first use of the set
-		if err := requireNoCopiedKeys(ctx, c); err != nil {
-			return err
-		}
-	}
 	check := func(present role.Role, log io.Writer) (err error) {
 		if o.earlier == nil {
 			err = requireNoEarlierTool(ctx, c, log)
@@ -159,7 +154,11 @@ func become(ctx context.Context, c *backup.Cluster, o *Options, d Discard) error
 		}
 		return err
 	}
-	if err := check(s.role, o.Log); err != nil || o.DryRun {
+	err = check(s.role, o.Log)
+	if err == nil && s.role == 0 { // later, the cluster refuses the earlier tools at their first use of the set
+		err = requireNoCopiedKeys(ctx, c, o)
+	}
+	if err != nil || o.DryRun {
 		return err
 	}
 	if err := raise(ctx, c, r); err != nil {
