@@ -237,8 +237,24 @@ func TestAStalledToolOfAnEarlierReleaseKeepsAClusterFromFollowing(t *testing.T) 
 	must(t, earlier.Close())
 	other := client(t, c.Nodes[1])
 	until(ctx, t, func() bool { return !strings.Contains(other.ClientList(ctx).Val(), "earlier-release") }, func() string { return "it stays connected" })
-	must(t, c.Nodes[2].Kill())
-	spare.startFollower(ctx, t, source, "--discard-writes").await(ctx, "that uses this node", 1)
+	spare.startFollower(ctx, t, source, "--discard-writes")
+	spare.wantAt(ctx, t, "a", "1")
+}
+
+// A node that has missed the start of the follower must not take the standby for one without a follower, and advise --force.
+func TestAPromotionAtANodeThatHasBeenAway(t *testing.T) {
+	t.Parallel()
+	ctx := within(t, 3*time.Minute, "the standby")
+	source, c := newSite(t), newCluster(t, cluster.Config{Nodes: 3})
+	spare, away := site{c.Nodes[1], client(t, c.Nodes[1]), ""}, c.Nodes[0]
+	source.do(ctx, t, "SET a 1")
+	source.archive(ctx, t)
+	must(t, away.Pause())
+	f := spare.startFollower(ctx, t, source)
+	f.await(ctx, "that uses this node", 1)
+	must(t, away.Resume())
+	expect(ctx, t, away, 0, "It has the keys as of", "standby", "promote")
+	must(t, f.Wait())
 	spare.wantAt(ctx, t, "a", "1")
 }
 

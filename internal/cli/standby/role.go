@@ -24,7 +24,11 @@ type standing struct {
 }
 
 func askStanding(ctx context.Context, c *backup.Cluster) (s standing, err error) {
-	if s.lowest, s.role, err = askRoles(ctx, c); err != nil {
+	s.lowest, s.role, err = askRoles(ctx, c)
+	if err == nil && s.lowest.IsStandby() { // this raises no tablet, but a node that has been away first catches up with the registry
+		s.lowest, s.role, err = askRoles(ctx, c, int64(s.lowest))
+	}
+	if err != nil {
 		return s, err
 	}
 	records, err := askRecords(ctx, c)
