@@ -1,6 +1,7 @@
 package store_test
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -76,5 +77,33 @@ func TestTablesWithADamagedEnd(t *testing.T) {
 	}
 	if n := damaged(); n == 0 || n == keys {
 		t.Errorf("%d of %d keys are damaged", n, keys)
+	}
+}
+
+// Damage that no read meets must not grow until the parity no longer covers it. So each start checks the small tables in full.
+func TestAStartMendsBlocksThatItDoesNotRead(t *testing.T) {
+	cfg := store.Config{Dir: t.TempDir(), Vital: "a"}
+	s, err := store.Open(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	fillKeys(t, s, 1000, 0)
+	if err := errors.Join(s.CompactAll(t.Context()), s.Close()); err != nil {
+		t.Fatal(err)
+	}
+	var largest string
+	var intact []byte
+	for _, name := range glob(t, cfg.Dir, "*.sst") {
+		if table, err := os.ReadFile(name); err == nil && len(table) > len(intact) {
+			largest, intact = name, table
+		}
+	}
+	damage(t, largest, len(intact)/2)
+	if s, err = store.Open(cfg); err != nil {
+		t.Fatal(err)
+	}
+	table, err := os.ReadFile(largest)
+	if err := errors.Join(err, s.Close()); err != nil || !bytes.Equal(table, intact) {
+		t.Errorf("the start has left the damage in a table of %d bytes (%v)", len(intact), err)
 	}
 }
