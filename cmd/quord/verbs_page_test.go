@@ -146,6 +146,9 @@ func (p *verbsPage) writeFlags(flags *pflag.FlagSet, chosen func(*pflag.Flag) bo
 		}
 		value, usage := pflag.UnquoteUsage(f)
 		name, byDefault := strings.TrimSpace("--"+f.Name+" "+strings.ToUpper(value)), ""
+		if value != "" && f.NoOptDefVal != "" { // after a space, the value would be an argument
+			name = "--" + f.Name + "[=" + strings.ToUpper(value) + "]"
+		}
 		if f.Shorthand != "" {
 			name = "-" + f.Shorthand + ", " + name
 		}

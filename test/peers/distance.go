@@ -89,7 +89,7 @@ func writeDistance(out io.Writer, o options, r *results) {
 		}
 	}
 	if near, far := r.of[nearWrites][farLoad], r.of[farWrites][farLoad]; len(near) > 0 && len(far) > 0 {
-		l := limit{"the latter, of the former", far[0].rows[0].value / near[0].rows[0].value, 1.2, "times"}
+		l := limit{"the time with the far node, divided by that without it", far[0].rows[0].value / near[0].rows[0].value, 1.2, "times"}
 		fmt.Fprintln(out, l.String())
 	}
 }
@@ -213,7 +213,7 @@ func measureFarCopy(ctx context.Context, o options, c *cluster.Cluster) ([]limit
 		return nil, err
 	}
 	times := time.Since(begun).Seconds() * copyRate / float64(bytes)
-	what := fmt.Sprintf("40 MB/s, 100 ms: the copy of a replica of %d MB, of the time that the link needs", bytes/1_000_000)
+	what := fmt.Sprintf("40 MB/s, 100 ms: the time to copy a replica of %d MB, divided by the least that the link allows", bytes/1_000_000)
 	return []limit{{what, times, 1 / 0.7, "times"}}, n.WaitReady(ctx)
 }
 

@@ -235,7 +235,7 @@ func writeGrowth(out io.Writer, o options, r *results) {
 	if o.cores > 0 {
 		capped = fmt.Sprint("each node capped to ", o.cores, " core")
 	}
-	fmt.Fprintf(out, "%s. GOMAXPROCS=1, %s, %d connections or jobs under way for each node, values of %d B, %d keys, at least %s and %d operations of each a measurement.\n\n",
+	fmt.Fprintf(out, "%s. GOMAXPROCS=1, %s, %d connections or jobs under way for each node, values of %d B, %d keys. A measurement lasts at least %s, and %d operations for each connection or job.\n\n",
 		machine(), capped, o.each, o.size, o.keys, o.duration, leastRounds)
 	fmt.Fprintln(out, "| operations for a CPU second of the busiest node | 3 nodes | 12 nodes | multiple | tablets | requests between nodes for each | failed during the growth | wanted | |")
 	fmt.Fprintln(out, "|---|--:|--:|--:|--:|--:|--:|--:|---|")
