@@ -95,8 +95,14 @@ func TestStepsThatCannotBeUndoneAsk(t *testing.T) {
 		f.mustType(c.line+" --dry-run", c.facts)
 		f.mustType(c.line+" --dry-run", cost)
 	}
-	if _, out := f.typed("restore $DIR/b --follow --replace --delete-surplus", ""); !strings.Contains(out, surplusStep.loss+"\nGo on?") {
-		t.Errorf("--delete-surplus does not ask:\n%s", out)
+	for line, s := range map[string]*step{
+		"restore $DIR/b --follow --replace --delete-surplus": surplusStep,
+		"standby follow $DIR/b --discard-writes":             discardStep,
+		"standby promote":                                    promoteStep,
+	} {
+		if _, out := f.typed(line, ""); !strings.Contains(out, s.loss+"\nGo on?") {
+			t.Errorf("%s does not ask:\n%s", line, out)
+		}
 	}
 	f.want("new", "SET s1 v; GET book:1")
 	f.want("[app default]", "ACL USERS")

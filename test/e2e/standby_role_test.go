@@ -100,10 +100,10 @@ func TestAStandbyIsARole(t *testing.T) {
 	spare.wantAt(ctx, t, "a", "newer")
 }
 
-// A standby that was paused is one moment without the archive. A follower that has stalled during a forced promotion changes nothing.
-func TestAPromotionWithoutTheArchive(t *testing.T) {
+// A paused standby needs the archive, which has its evicted keys. A follower that has stalled during a forced promotion changes nothing.
+func TestAPromotionWithoutTheFollower(t *testing.T) {
 	t.Parallel()
-	ctx := within(t, 3*time.Minute, "promotions without the archive")
+	ctx := within(t, 3*time.Minute, "promotions without the follower")
 	source, spare := newSite(t), newSite(t)
 	source.do(ctx, t, "SET a 1")
 	source.archive(ctx, t)
@@ -114,7 +114,12 @@ func TestAPromotionWithoutTheArchive(t *testing.T) {
 	f := spare.startFollower(ctx, t, source)
 	must(t, f.Process.Signal(syscall.SIGTERM))
 	must(t, f.Wait())
-	expect(ctx, t, spare.Node, 0, "It has the keys as of", "standby", "promote")
+	spare.do(ctx, t, "CONFIG SET maxmemory 1 maxmemory-policy allkeys-lru")
+	spare.wantAt(ctx, t, "a", "")
+	spare.do(ctx, t, "CONFIG SET maxmemory 0")
+	expect(ctx, t, spare.Node, 1, "only the archive can tell what the cluster lacks: want SOURCE", "standby", "promote")
+	expect(ctx, t, spare.Node, 0, "It has the keys as of", "standby", "promote", source.dest)
+	spare.wantAt(ctx, t, "a", "1")
 
 	f = spare.startFollower(ctx, t, source, "--discard-writes")
 	must(t, f.Process.Signal(syscall.SIGSTOP))
@@ -126,6 +131,38 @@ func TestAPromotionWithoutTheArchive(t *testing.T) {
 		t.Errorf("the follower ends with %v:\n%s", err, f.output())
 	}
 	spare.wantAt(ctx, t, "a", "new")
+}
+
+// Programs have changed what the follower had copied, and the source has deleted some of it since.
+func TestADryRunNamesTheLossOfEarlierCopies(t *testing.T) {
+	t.Parallel()
+	ctx := within(t, 3*time.Minute, "the dry run")
+	source, spare := newSite(t), newSite(t)
+	load := func(s site, name string, result int) {
+		code := fmt.Sprintf("#!lua name=%s\nredis.register_function('%[1]s', function() return %d end)", name, result)
+		must(t, s.db.FunctionLoadReplace(ctx, code).Err())
+	}
+	source.do(ctx, t, "RPUSH jobs done", "SET same 1")
+	for _, name := range []string{"same", "changed", "deleted"} {
+		load(source, name, 1)
+	}
+	source.archive(ctx, t)
+	spare.startFollower(ctx, t, source)
+	expect(ctx, t, spare.Node, 0, "is promoted", "standby", "promote")
+	spare.do(ctx, t, "RPUSH jobs precious")
+	load(spare, "changed", 2)
+	source.do(ctx, t, "LPOP jobs", "FUNCTION DELETE deleted")
+	mark(ctx, t, source.db, source.dest, "end")
+
+	out, log, code, err := cluster.Run(ctx, "standby", "follow", source.dest, "--discard-writes", "--dry-run", "--addr", spare.Addr)
+	if err != nil || code != 0 || !strings.Contains(string(out), "would have deleted 1 key") {
+		t.Fatalf("exit code %d, %v:\n%s%s", code, err, out, log)
+	}
+	for name, want := range map[string]int{`"jobs"`: 1, `"changed"`: 1, `"deleted"`: 1, `"same"`: 0} {
+		if strings.Count(string(log), name) != want {
+			t.Errorf("want %s %d times in:\n%s", name, want, log)
+		}
+	}
 }
 
 // The follower is killed right after a copy, and the archive then loses the file with that change. The standby has its only copy.
@@ -273,7 +310,7 @@ func TestAnImportCannotFollowAfterAPromotion(t *testing.T) {
 	f := spare.startFollower(ctx, t, source, "--discard-writes")
 	must(t, f.Process.Signal(syscall.SIGTERM))
 	must(t, f.Wait())
-	expect(ctx, t, spare.Node, 0, "is promoted", "standby", "promote")
+	expect(ctx, t, spare.Node, 0, "is promoted", "standby", "promote", "--force")
 	spare.do(ctx, t, "SET a new")
 	source.do(ctx, t, "SET a 2")
 	must(t, stalled.Process.Signal(syscall.SIGCONT))
@@ -321,7 +358,7 @@ func TestAStalledCopyEndsAtAPromotion(t *testing.T) {
 		f.await(ctx, "gives up the unfinished restore", 1)
 		f.await(ctx, "changes are followed", 1)
 		f.interrupt()
-		expect(ctx, t, spare.Node, 0, "is promoted", "standby", "promote")
+		expect(ctx, t, spare.Node, 0, "is promoted", "standby", "promote", "--force")
 		spare.do(ctx, t, "SET a new")
 		for i, f := range stalled {
 			gates[i].Open()
@@ -348,7 +385,7 @@ func TestEachCopyWorksAfterAPromotion(t *testing.T) {
 	expect(ctx, t, source.Node, 0, "", "export", file)
 	spare.do(ctx, t, "ACL SETUSER plain on >secret ~* +@all -quord.attempt", "ACL SETUSER shop on >secret ~* +@all -@dangerous")
 	spare.startFollower(ctx, t, source).interrupt()
-	expect(ctx, t, n, 0, "is promoted", "standby", "promote")
+	expect(ctx, t, n, 0, "is promoted", "standby", "promote", "--force")
 
 	usual, sentinel := []string{"--addr", n.Addr}, []string{"--addr", n.SentinelAddr}
 	plain, shop := []string{"--addr", "redis://plain:secret@" + n.Addr}, []string{"--addr", "redis://shop:secret@" + n.Addr}

@@ -37,8 +37,6 @@ type Standby struct {
 	CopyingMillis int64 `json:"copying_ms,omitempty"`
 	// Paused tells that the follower has ended.
 	Paused bool `json:"paused,omitempty"`
-	// Attempt, if not 0, has left the cluster at exactly TimeMillis, with all keys. That holds until the attempt is superseded.
-	Attempt int64 `json:"attempt,omitempty"`
 }
 
 // IsRole reports whether there is a standby, and whether it refuses the writes of clients.

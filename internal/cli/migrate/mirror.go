@@ -25,8 +25,8 @@ type Mirror struct {
 	NoFunctions, NoIndexes bool
 	// Replace allows a target with keys. DeleteSurplus deletes the chosen keys, libraries and indexes that only the target has.
 	Replace, DeleteSurplus bool
-	// NamesReplaced makes a comparison name the keys that have other values at the target.
-	NamesReplaced bool
+	// NamesLosses makes a dry run name all keys and libraries that it would delete or replace.
+	NamesLosses bool
 
 	m       *Migration // without a source
 	name    string
@@ -69,6 +69,9 @@ func (r *Mirror) Open(ctx context.Context, cluster string, to *Target, p *Progre
 	r.missing = missing{refused: map[changedKey]error{}, named: map[changedKey]bool{}, evictions: map[string]int64{}}
 	if r.m, err = toTarget(ctx, r.name, to, p); err != nil {
 		return err
+	}
+	if r.NamesLosses { // programs may have changed the earlier copies. With an empty set, these are named like the target's own keys.
+		r.m.copied.Name += ":none"
 	}
 	if !r.Replace {
 		err = r.claim(ctx)
@@ -159,7 +162,7 @@ func (r *Mirror) Compare(ctx context.Context, from keycopy.Private) (err error) 
 	m.p.reset()
 	clear(r.refused)
 	maps.Copy(r.evictions, m.to.evicted(ctx))
-	r.tooMany, r.hasEvicted, r.surplus = false, false, 0
+	r.tooMany, r.hasEvicted, r.unwatched, r.surplus = false, false, false, 0
 	for _, step := range []func(context.Context, keycopy.Private) error{
 		r.removeGone, r.findSurplus, r.compareKeys, r.compareLibraries, r.compareIndexes,
 	} {
@@ -192,7 +195,7 @@ func (r *Mirror) compareKeys(ctx context.Context, from keycopy.Private) error {
 	header := sync.OnceFunc(func() { r.logf("the target has other values of these, and would lose them:") })
 	for _, database := range r.Databases {
 		d := r.m.differFrom(from.In(database), database)
-		if r.NamesReplaced {
+		if r.NamesLosses {
 			d.Replaced = func(name string) {
 				header()
 				fmt.Fprintf(r.m.p.log, "  %s\n", describeKey(changedKey{database, name}))

@@ -23,6 +23,7 @@ type missing struct {
 
 	evictions  map[string]int64 // by server, at the latest look
 	hasEvicted bool             // since the latest comparison began
+	unwatched  bool             // since then, a server has not told its evictions at some look
 }
 
 // maxRefused bounds the refused keys that a Mirror remembers, and sends again. If there are more, Finish compares all keys.
@@ -84,9 +85,20 @@ func (r *Mirror) Retry(ctx context.Context, from keycopy.Private) error {
 
 // LookForEvictions warns if the target has begun to evict keys.
 func (r *Mirror) LookForEvictions(ctx context.Context) {
-	for addr, n := range r.m.to.evicted(ctx) {
-		before, known := r.evictions[addr]
-		if known && n != before && n > 0 && !r.hasEvicted { // a restart begins the count again
+	if counts := r.m.to.evicted(ctx); len(counts) > 0 {
+		r.noteEvictions(counts)
+	}
+}
+
+// noteEvictions takes the counts of one look. The other nodes of a cluster are among them only while they are up, and a policy evicts.
+func (r *Mirror) noteEvictions(counts map[string]int64) {
+	for addr := range r.evictions {
+		if _, told := counts[addr]; !told {
+			r.unwatched = true
+		}
+	}
+	for addr, n := range counts {
+		if n != r.evictions[addr] && n > 0 && !r.hasEvicted { // a restart begins the count again
 			r.hasEvicted = true
 			r.logf("warning: %s evicts keys, so copies may be missing: raise its maxmemory, and repeat the command with --replace", addr)
 		}
@@ -133,7 +145,7 @@ func (r *Mirror) Finish(ctx context.Context, from keycopy.Private) error {
 		err = errors.Join(err, r.m.p.refuse(ctx, k.database, k.name, r.refused[k]))
 	}
 	r.LookForEvictions(ctx)
-	if r.hasEvicted || r.tooMany {
+	if r.hasEvicted || r.unwatched || r.tooMany {
 		err = errors.Join(err, r.findAbsent(ctx, from))
 	}
 	return errors.Join(r.m.p.Missing(), err, r.m.release(ctx))

@@ -65,6 +65,11 @@ func (r *Mirror) findSurplusLibraries(ctx context.Context, wanted []keycopy.Libr
 			r.noteSurplus(fmt.Sprintf("the library %q", name))
 		}
 	}
+	for _, l := range present[0] {
+		if r.NamesLosses && !slices.Contains(others, l.Name) && !slices.Contains(wanted, l) {
+			r.logf("the target has other code in the library %q, and would lose it", l.Name)
+		}
+	}
 	if !r.DeleteSurplus {
 		return nil
 	}

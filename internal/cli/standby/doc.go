@@ -5,7 +5,8 @@
 // for them, and a record for its status (admin.Standby).
 //
 // Follow gives a cluster the role of a standby (package role), and is its follower. Promote ends that role. It asks a running follower to do
-// so, because that one has the source's keys already. Without an answer, it follows the archive itself, or takes the cluster as it is.
+// so, because that one has the source's keys already. Without an answer, it follows the archive itself, unless the user forces it to
+// take the cluster as it is.
 //
 // # Invariants
 //

@@ -98,7 +98,7 @@ func (o *Options) checkMoment(end time.Time, request *admin.Promotion) error {
 	case request == nil:
 		return fmt.Errorf("%s: want a complete archive, or %s to lose the later changes", behind, discardFlag(o.role))
 	case !request.Force:
-		return fmt.Errorf("%s: want a complete archive, no SOURCE to keep the later changes, or --force to lose them", behind)
+		return fmt.Errorf("%s: want a complete archive, --force without SOURCE to keep the later changes, or SOURCE and --force to lose them", behind)
 	}
 	fmt.Fprintf(o.Log, "quord: warning: %s, so it is set back\n", behind)
 	return nil
@@ -141,7 +141,7 @@ func (f *follower) prepare(ctx context.Context, at time.Time) error {
 			return f.prepare(ctx, at) // the promotion may have changed the record before it has ended
 		}
 	}
-	if !f.begun { // only now, because that ends the wholeness which an earlier follower has recorded
+	if !f.begun { // only now, because that supersedes the attempt of a follower which may still run
 		if err := f.server.BeginAttempt(ctx, f.server.Job); err != nil {
 			return err
 		}
@@ -197,9 +197,7 @@ func (f *follower) close(ctx context.Context) (err error) {
 		err = errors.New("another command has promoted the cluster, or has made it a standby anew")
 	default:
 		last := f.status.present
-		if last.Paused = true; f.Whole {
-			last.Attempt = int64(f.server.Attempt())
-		}
+		last.Paused = true
 		err = f.status.store(ctx, &last)
 	}
 	f.listener.answer(ctx, f.Result, strings.Join(f.warnings, "; "))

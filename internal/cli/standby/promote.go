@@ -42,16 +42,22 @@ func (p *Promotion) Promote(ctx context.Context) (r Result, err error) {
 	}
 	switch {
 	case p.role == 0:
-		return r, errors.New("the cluster is no standby of `quord standby follow`, and takes writes")
+		return r, errors.New("the cluster is no standby of `quord standby follow`, and takes writes. Before programs use it, " +
+			"stop any supervisor that still tries that command with --discard-writes")
 	case p.DryRun:
 		r = p.recorded()
 		r.Promoted = !p.role.IsStandby()
 		return r, nil
-	case !p.role.IsStandby():
-		return p.complete(ctx, p.recorded())
 	}
-	if err := raise(ctx, p.cluster, p.role); err != nil { // its first follower may have died while it changed the role
+	// An earlier command may have died while it changed the role. A node that has been away also catches up with the registry.
+	if err := raise(ctx, p.cluster, p.role); err != nil {
 		return r, err
+	}
+	if p.record, err = askRecord(ctx, p.cluster, p.role); err != nil {
+		return r, err
+	}
+	if !p.role.IsStandby() {
+		return p.complete(ctx, p.recorded())
 	}
 	if p.record != nil && !p.record.Paused {
 		answer, err := p.askFollower(ctx)
@@ -138,7 +144,7 @@ func (p *Promotion) withArchive(ctx context.Context) (Result, error) {
 	p.record.StartedMillis = max(p.record.StartedMillis, time.Now().Add(silence).UnixMilli())
 	plan, err := p.Plan()
 	if err != nil {
-		return Result{}, fmt.Errorf("%w\nwithout SOURCE, the command takes the keys that the cluster has", err)
+		return Result{}, fmt.Errorf("%w\nwith --force and no SOURCE, the command takes the keys that the cluster has", err)
 	}
 	o := Options{
 		Source: plan.Backup().Cluster, Only: backup.Selection{NoIndexes: p.record.NoIndexes}, Users: p.record.Users, Keyspaces: p.record.Keyspaces,
@@ -150,50 +156,32 @@ func (p *Promotion) withArchive(ctx context.Context) (Result, error) {
 	return follow(ctx, p.cluster, p.Login, plan, o, &admin.Promotion{Force: p.Force})
 }
 
-// asItIs promotes the cluster with the keys that it has.
+// asItIs promotes the cluster with the keys that it has. That needs Force even if the follower has ended at a whole moment, because the
+// archive may have later writes, and the cluster may have evicted keys since.
 func (p *Promotion) asItIs(ctx context.Context) (Result, error) {
 	r := p.recorded()
-	if p.record != nil && (p.record.Users || p.record.Keyspaces) {
-		const lacking = "only the archive has the W of the keyspaces, and the user of the follower"
-		if !p.Force {
-			return Result{}, errors.New(lacking + ": want SOURCE, or --force and set these yourself")
-		}
-		fmt.Fprintf(p.Log, "quord: warning: %s: set these yourself\n", lacking)
-	}
-	if p.record != nil && p.record.Attempt != 0 {
-		err := p.promoteWithin(ctx, uint32(p.record.Attempt))
-		if r.Whole = err == nil; r.Whole {
-			return p.complete(ctx, r)
-		}
-		if client.Code(err) != client.Superseded {
-			return Result{}, err
-		}
-	}
 	if !p.Force {
-		has := "its first copy is unfinished"
-		if !r.At.IsZero() {
-			has = "it may have parts of the changes after " + moment.Format(r.At)
+		why := "the cluster is not one whole moment, because it may have parts of the changes after " + moment.Format(r.At)
+		switch {
+		case r.At.IsZero():
+			why = "the cluster is not one whole moment, because its first copy is unfinished"
+		case p.record.Paused:
+			why = "the follower has ended at the moment " + moment.Format(r.At) + ", and only the archive can tell what the cluster lacks"
 		}
-		return Result{}, fmt.Errorf("the cluster is not one whole moment, because %s: want SOURCE, or --force to take the keys as they are", has)
+		return Result{}, errors.New(why + ": want SOURCE, or --force to take the keys as they are")
 	}
-	if err := p.promoteWithin(ctx, 0); err != nil {
+	if p.record != nil && (p.record.Users || p.record.Keyspaces) {
+		fmt.Fprintln(p.Log, "quord: warning: only the archive has the W of the keyspaces, and the user of the follower: set these yourself")
+	}
+	c := client.New(p.cluster.Login(), time.Minute)
+	defer c.Close()
+	if err := c.BeginAttempt(ctx, p.role.Job(keysWork)); err != nil { // no follower writes to any tablet afterwards
+		return Result{}, err
+	}
+	if err := promoteTablets(ctx, p.cluster, p.role, func(command ...any) (any, error) { return c.Do(ctx, command...) }); err != nil {
 		return Result{}, err
 	}
 	return p.complete(ctx, r)
-}
-
-// promoteWithin promotes the tablets within an attempt. With 0 it begins one, so that no follower writes to any tablet afterwards.
-func (p *Promotion) promoteWithin(ctx context.Context, attempt uint32) error {
-	login := p.cluster.Login()
-	login.Attempt = attempt
-	c := client.New(login, time.Minute)
-	defer c.Close()
-	if attempt == 0 {
-		if err := c.BeginAttempt(ctx, p.role.Job(keysWork)); err != nil {
-			return err
-		}
-	}
-	return promoteTablets(ctx, p.cluster, p.role, func(command ...any) (any, error) { return c.Do(ctx, command...) })
 }
 
 // complete ends a promotion that has reached a tablet. The end of the record puts the limits of keyspaces in force.

@@ -246,3 +246,18 @@ func TestAStandbyGivesUpRestoresWithinAnAttempt(t *testing.T) {
 		t.Errorf("%v, after the commands:\n%s", err, n.commands)
 	}
 }
+
+// A node that has missed the end of the promotion still has the follower's record, until it changes the registry itself.
+func TestARepeatedPromotionReadsACurrentRecord(t *testing.T) {
+	n, status := new(fakeNode), "%1 +backups %1 +standby %3 +period :1 +users #t +time_ms :7"
+	n.answer = func(command string) string {
+		if command == "QUORD.STANDBY 2" {
+			status = "%0"
+		}
+		return map[string]string{"QUORD.STATUS": status, "QUORD.STANDBY": "*2 :2 :2"}[strings.Fields(command)[0]]
+	}
+	r, err := (&Promotion{Login: n.login(), Progress: n.progress()}).Promote(t.Context())
+	if err != nil || !r.Promoted || !r.At.IsZero() {
+		t.Errorf("the promotion returns %+v and %v", r, err)
+	}
+}

@@ -28,14 +28,19 @@ func askStanding(ctx context.Context, c *backup.Cluster) (s standing, err error)
 	if err == nil && s.lowest.IsStandby() { // this raises no tablet, but a node that has been away first catches up with the registry
 		s.lowest, s.role, err = askRoles(ctx, c, int64(s.lowest))
 	}
-	if err != nil {
-		return s, err
-	}
-	records, err := askRecords(ctx, c)
-	if r := records.Standby; r.IsRole() && r.Period == s.role.Period() {
-		s.record = r
+	if err == nil {
+		s.record, err = askRecord(ctx, c, s.role)
 	}
 	return s, err
+}
+
+// askRecord returns the record of a role's period, or nil.
+func askRecord(ctx context.Context, c *backup.Cluster, of role.Role) (*admin.Standby, error) {
+	records, err := askRecords(ctx, c)
+	if r := records.Standby; r.IsRole() && r.Period == of.Period() {
+		return r, err
+	}
+	return nil, err
 }
 
 func askRecords(ctx context.Context, c *backup.Cluster) (admin.Backups, error) {

@@ -40,7 +40,7 @@ func (s *status) announce(ctx context.Context, at time.Time) error {
 	if at.UnixMilli() == s.stored.Latest() && s.failed.IsZero() {
 		return nil
 	}
-	s.present.CopyingMillis, s.present.Attempt = at.UnixMilli(), 0
+	s.present.CopyingMillis = at.UnixMilli()
 	err := s.store(ctx, &s.present)
 	switch {
 	case err == nil:
@@ -58,7 +58,7 @@ func (s *status) update(ctx context.Context, at time.Time, problem string, due b
 	if s == nil {
 		return
 	}
-	s.present.TimeMillis, s.present.CopyingMillis, s.present.Problem, s.present.Attempt = at.UnixMilli(), 0, problem, 0
+	s.present.TimeMillis, s.present.CopyingMillis, s.present.Problem = at.UnixMilli(), 0, problem
 	if s.present == s.stored || !due && problem == s.stored.Problem || time.Since(s.failed) < recordTimeout {
 		return
 	}

@@ -78,7 +78,7 @@ func Open(ctx context.Context, login client.Login, o Options) (*Target, error) {
 	t.server = &migrate.Target{Deployment: deployment.New(writer), Database: migrate.AllDatabases, DryRun: o.DryRun}
 	t.keys = &migrate.Mirror{
 		Match: o.Only.Match, NoFunctions: !o.Only.All(), NoIndexes: !o.Only.HasIndexes(), Replace: o.Replace, DeleteSurplus: o.DeleteSurplus,
-		NamesReplaced: o.DryRun && o.role != 0,
+		NamesLosses: o.DryRun && o.role != 0,
 	}
 	for database := range uint8(record.Databases) {
 		if o.Only.HasDatabase(database) {
@@ -118,7 +118,7 @@ func (t *Target) open(ctx context.Context, login client.Login) error {
 		job, t.server.Job = r.Job("policies"), r.Job(keysWork)
 	}
 	if e := t.o.earlier; e != nil {
-		first.TimeMillis, first.CopyingMillis, first.Problem, first.Attempt = e.TimeMillis, e.CopyingMillis, e.Problem, e.Attempt
+		first.TimeMillis, first.CopyingMillis, first.Problem = e.TimeMillis, e.CopyingMillis, e.Problem
 		first.StartedMillis = max(first.StartedMillis, e.StartedMillis+1) // the earlier one may have had another clock
 	}
 	t.cluster.Begin(job)
