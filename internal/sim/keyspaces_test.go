@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -28,6 +29,9 @@ func TestKeysMove(t *testing.T) {
 		opts := Options{
 			Config: Config{Seed: 9399 + *firstSeed + seed, Quiet: true, Tablets: []int{1, 4, 16, 4}[seed]}, Nodes: 4, Length: 40 * time.Second, Transactors: 4, Collections: true,
 			Mix: newMix(t, "relocate,relocate,relocate,kill,pause,divide"), Upgrade: seed == 3,
+		}
+		for !slices.ContainsFunc(Draw(opts), func(f Fault) bool { return f.Kind == "relocate" }) { // such as the plan of seed 799501
+			opts.Seed += 4
 		}
 		res := newRun(t, opts)
 		for _, v := range res.Violations {
