@@ -199,7 +199,7 @@ var layout = map[string]struct {
 	"internal/front/operator":  {shell, "admin command cut duration eval eviction family fanout feed format hint history jointoken ledger policy registry request resp slot upgrade wire"},
 	"internal/front/users":     {shell, "acl admin auth command eval format resp"},
 	"internal/front/audit":     {shell, "ident"},
-	"internal/front/report":    {shell, "acl admin command eval record resp"},
+	"internal/front/report":    {shell, "acl admin command eval record resp role"},
 	"internal/front/usage":     {shell, "admin command eval fanout record request resp slot"},
 	"internal/front/process":   {shell, ""},
 	"internal/front/topology":  {pure, "resp slot"},
