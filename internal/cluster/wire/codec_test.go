@@ -124,10 +124,16 @@ func FuzzEach(f *testing.F) {
 		}
 		messages, _ := apart(frame)
 		again, err := apart(framed(messages...))
+		sortByLane(messages)
 		if diff := cmp.Diff(messages, again); err != nil || diff != "" {
 			t.Fatalf("%v: %s", err, diff)
 		}
 	})
+}
+
+// sortByLane puts messages into the order in which an Outbox sends them.
+func sortByLane(messages []any) {
+	slices.SortStableFunc(messages, func(a, b any) int { return int(LaneOf(framed(a))) - int(LaneOf(framed(b))) })
 }
 
 // Every kind of message survives encoding and decoding.
@@ -137,7 +143,7 @@ func TestEveryKindArrives(t *testing.T) {
 		sent = append(sent, m)
 	}
 	sent = append(sent, Raft{Tablet: 1<<32 - 1, Body: []byte("raft")})
-	slices.SortStableFunc(sent, func(a, b any) int { return int(LaneOf(framed(a))) - int(LaneOf(framed(b))) })
+	sortByLane(sent)
 	got, err := apart(framed(sent...))
 	if diff := cmp.Diff(sent, got); err != nil || diff != "" {
 		t.Fatalf("%v: %s", err, diff)
