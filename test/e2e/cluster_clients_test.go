@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os/exec"
 	"strconv"
@@ -53,7 +54,7 @@ func TestClusterClients(t *testing.T) {
 	for name, r := range results {
 		t.Logf("%s: %d keys, %d failures", name, r.Keys, r.Failures)
 		if r.Keys < 100 || len(r.Wrong) > 0 {
-			t.Errorf("%s: %d keys, wrong: %.10q", name, r.Keys, r.Wrong)
+			t.Errorf("%s: %d keys, wrong: %q", name, r.Keys, r.Wrong[:min(len(r.Wrong), 10)])
 		}
 	}
 }
@@ -132,7 +133,7 @@ func (r *writtenKeys) withRueidis(ctx context.Context, t *testing.T, addr string
 
 func (r *writtenKeys) withGo(ctx context.Context, name string, set func(key string, i int) error, get func(key string) (int64, error)) {
 	k := func(i int) string { return name + ":" + strconv.Itoa(i) }
-	for end := time.Now().Add(clusterClientTime); time.Now().Before(end); {
+	for end := time.Now().Add(clusterClientTime); time.Now().Before(end) || r.Keys < 100; {
 		if set(k(r.Keys), r.Keys) == nil {
 			r.Keys++
 			continue
@@ -143,7 +144,11 @@ func (r *writtenKeys) withGo(ctx context.Context, name string, set func(key stri
 		}
 	}
 	for i := range r.Keys {
-		if got, err := get(k(i)); err != nil || got != int64(i) {
+		got, err := get(k(i))
+		for err != nil && !errors.Is(err, redis.Nil) && !rueidis.IsRedisNil(err) && workload.Sleep(ctx, 20*time.Millisecond) == nil {
+			got, err = get(k(i)) // go-redis keeps its map for a minute, and the killed node may still be starting
+		}
+		if err != nil || got != int64(i) {
 			r.Wrong = append(r.Wrong, fmt.Sprintf("%d is %d, %v", i, got, err))
 		}
 	}

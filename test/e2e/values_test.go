@@ -27,7 +27,7 @@ func randomBytes(seed uint64, n int) []byte {
 // also after a restart of all nodes.
 func TestValuesOfEveryKind(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, cluster.Config{Nodes: 3})
+	c := newCluster(t, cluster.Config{Nodes: 3, Flags: []string{"--request-timeout", "15s"}}) // on a busy machine, 16 MiB take seconds
 	every := make([]byte, 256)
 	for i := range every {
 		every[i] = byte(i)
@@ -49,7 +49,9 @@ func TestValuesOfEveryKind(t *testing.T) {
 	ctx := within(t, 3*time.Minute, "storing and reading values")
 	conn := client(t, c.Nodes[0])
 	for k, v := range values {
-		must(t, conn.Set(ctx, k, v, 0).Err())
+		if err := conn.Set(ctx, k, v, 0).Err(); err != nil {
+			t.Fatalf("SET %.40q of %d bytes: %v", k, len(v), err)
+		}
 	}
 	compare := func(when string) {
 		for _, n := range c.Nodes {

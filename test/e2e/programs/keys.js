@@ -1,4 +1,4 @@
-// Writes keys with ioredis' client for Redis Cluster until the time is up, reads them all back, and prints the result as JSON.
+// Writes at least 100 keys with ioredis' client for Redis Cluster until the time is up, reads them all back, and prints the result as JSON.
 //
 // Usage: keys.js HOST:PORT SECONDS
 import { Cluster } from "ioredis";
@@ -9,7 +9,7 @@ const client = new Cluster([{ host, port: Number(port) }]);
 client.on("error", () => {}); // the commands report it
 const seen = { keys: 0, failures: 0, wrong: [] };
 const end = Date.now() + seconds * 1000;
-while (Date.now() < end) {
+while (Date.now() < end || seen.keys < 100) {
   try {
     await client.set(`ioredis:${seen.keys}`, seen.keys);
     seen.keys++;

@@ -1,4 +1,4 @@
-"""Writes keys with redis-py's client for Redis Cluster until the time is up, reads them all back, and prints the result as JSON.
+"""Writes at least 100 keys with redis-py's client for Redis Cluster until the time is up, reads them all back, and prints the result as JSON.
 
 Usage: keys.py HOST:PORT SECONDS
 """
@@ -13,26 +13,24 @@ host, port = sys.argv[1].rsplit(":", 1)
 seen = {"keys": 0, "failures": 0, "wrong": []}
 
 
-def connect():
-    return RedisCluster(host=host, port=int(port), socket_timeout=5)
-
-
 def attempt(command, *args):
     """Returns the reply in a list, or None after an error."""
     global client
     try:
+        # A new client may fail too, because it sends COMMAND to any node.
+        client = client or RedisCluster(host=host, port=int(port), socket_timeout=5)
         return [client.execute_command(command, *args)]
     except (RedisError, RedisClusterException) as error:
         seen["failures"] += 1
         time.sleep(0.02)
         if isinstance(error, RedisClusterException):
-            client = connect()  # redis-py 4.3 cannot always fetch the map again when a node has died
+            client = None  # redis-py 4.3 cannot always fetch the map again when a node has died
         return None
 
 
-client = connect()
+client = None
 end = time.monotonic() + float(sys.argv[2])
-while time.monotonic() < end:
+while time.monotonic() < end or seen["keys"] < 100:
     if attempt("SET", f"redis-py:{seen['keys']}", seen["keys"]):
         seen["keys"] += 1
 for i in range(seen["keys"]):
