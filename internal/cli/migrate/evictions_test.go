@@ -13,7 +13,9 @@ func TestEvictionsOfNodesThatComeAndGo(t *testing.T) {
 	}{
 		"nothing changes":        {map[string]int64{"a": 0, "b": 7}, false, false},
 		"a node comes":           {map[string]int64{"a": 0, "b": 7, "c": 0}, false, false},
-		"it has evicted already": {map[string]int64{"a": 0, "b": 7, "c": 1}, true, false},
+		"it has evicted already": {map[string]int64{"a": 0, "b": 7, "c": 1}, false, true},
+		"a node evicts":          {map[string]int64{"a": 0, "b": 8}, true, false},
+		"none answers":           {nil, false, true},
 		"a node goes":            {map[string]int64{"a": 0}, false, true},
 	} {
 		r := &Mirror{m: &Migration{p: NewProgress(io.Discard, func(string) {})}, missing: missing{evictions: map[string]int64{"a": 0, "b": 7}}}

@@ -161,6 +161,7 @@ func (r *Mirror) Compare(ctx context.Context, from keycopy.Private) (err error) 
 	}
 	m.p.reset()
 	clear(r.refused)
+	clear(r.evictions)
 	maps.Copy(r.evictions, m.to.evicted(ctx))
 	r.tooMany, r.hasEvicted, r.unwatched, r.surplus = false, false, false, 0
 	for _, step := range []func(context.Context, keycopy.Private) error{

@@ -23,7 +23,7 @@ type missing struct {
 
 	evictions  map[string]int64 // by server, at the latest look
 	hasEvicted bool             // since the latest comparison began
-	unwatched  bool             // since then, a server has not told its evictions at some look
+	unwatched  bool             // since then, a server may have evicted keys while it was not asked, or did not answer
 }
 
 // maxRefused bounds the refused keys that a Mirror remembers, and sends again. If there are more, Finish compares all keys.
@@ -85,7 +85,7 @@ func (r *Mirror) Retry(ctx context.Context, from keycopy.Private) error {
 
 // LookForEvictions warns if the target has begun to evict keys.
 func (r *Mirror) LookForEvictions(ctx context.Context) {
-	if counts := r.m.to.evicted(ctx); len(counts) > 0 {
+	if counts := r.m.to.evicted(ctx); len(counts) > 0 { // otherwise a later look tells
 		r.noteEvictions(counts)
 	}
 }
@@ -98,7 +98,9 @@ func (r *Mirror) noteEvictions(counts map[string]int64) {
 		}
 	}
 	for addr, n := range counts {
-		if n != r.evictions[addr] && n > 0 && !r.hasEvicted { // a restart begins the count again
+		before, known := r.evictions[addr]
+		r.unwatched = r.unwatched || !known && n > 0
+		if known && n != before && n > 0 && !r.hasEvicted { // a restart begins the count again
 			r.hasEvicted = true
 			r.logf("warning: %s evicts keys, so copies may be missing: raise its maxmemory, and repeat the command with --replace", addr)
 		}
@@ -144,7 +146,7 @@ func (r *Mirror) Finish(ctx context.Context, from keycopy.Private) error {
 	for _, k := range slices.SortedFunc(maps.Keys(r.refused), byName) {
 		err = errors.Join(err, r.m.p.refuse(ctx, k.database, k.name, r.refused[k]))
 	}
-	r.LookForEvictions(ctx)
+	r.noteEvictions(r.m.to.evicted(ctx))
 	if r.hasEvicted || r.unwatched || r.tooMany {
 		err = errors.Join(err, r.findAbsent(ctx, from))
 	}

@@ -165,7 +165,7 @@ func (p *Promotion) asItIs(ctx context.Context) (Result, error) {
 		switch {
 		case r.At.IsZero():
 			why = "the cluster is not one whole moment, because its first copy is unfinished"
-		case p.record.Paused:
+		case p.record.Paused && p.record.CopyingMillis == 0:
 			why = "the follower has ended at the moment " + moment.Format(r.At) + ", and only the archive can tell what the cluster lacks"
 		}
 		return Result{}, errors.New(why + ": want SOURCE, or --force to take the keys as they are")
