@@ -68,6 +68,8 @@ func standbyText(s *admin.Standby, lag time.Duration) string {
 		text += "; its follower is paused"
 	case s.Ended:
 		text += "; its command has failed"
+	case s.IsRole():
+		text += "; maxmemory and the limits of keyspaces hold from the promotion on"
 	case s.Keyspaces:
 		text += "; limits of keyspaces hold from the switch-over on"
 	}

@@ -61,6 +61,25 @@ func TestOnlyAStandbyTakesNoHints(t *testing.T) {
 	w.script(other, "GET cart:n -> $1 1")
 }
 
+// An evicted key would be missing after the promotion. The tablets have the role before the registry does.
+func TestAStandbyKeepsNoLimit(t *testing.T) {
+	w := newRing(t, 1, 3)
+	w.load("key", 100)
+	wantKeys := func(when string, all bool) {
+		t.Helper()
+		if keys, _ := w.data(); (keys == 100) != all {
+			t.Fatalf("%s, %d of 100 keys are left", when, keys)
+		}
+	}
+	w.execute(w.nodes[0], 0, raising(1))
+	w.limit(dataLimit/8, "allkeys-lru")
+	wantKeys("before the registry has the role", true)
+	w.raiseRole(w.nodes[0], 1)
+	wantKeys("at the standby", true)
+	w.raiseRole(w.nodes[0], 2)
+	wantKeys("after the promotion", false)
+}
+
 // A node is cut off before the cluster becomes a standby. Its hints would overwrite the copies. Their times do not tell that they are old, if
 // the node's clock is set while it is down.
 func TestNoEarlierHintPassesAPromotion(t *testing.T) {

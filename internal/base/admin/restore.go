@@ -80,12 +80,16 @@ type Allowance struct {
 
 // Leeway returns the present one.
 func (b Backups) Leeway() (l Leeway) {
+	unlimited := Allowance{true, math.MaxInt64}
 	if r := b.Restore; r != nil {
 		l.Cluster = Allowance{r.IsWhole(), max(r.ClusterExcess, 0)}
 		l.Keyspaces = Allowance{r.IsWhole(), max(r.KeyspaceExcess, 0)}
 	}
 	if s := b.Standby; s != nil && s.Keyspaces && !s.Ended { // the source keeps these limits, and its evictions arrive as deletions
-		l.Keyspaces = Allowance{true, math.MaxInt64}
+		l.Keyspaces = unlimited
+	}
+	if b.Role.IsStandby() { // like a replica of Redis. The promotion checks the limits.
+		l = Leeway{unlimited, unlimited}
 	}
 	return l
 }

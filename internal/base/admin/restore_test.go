@@ -21,6 +21,8 @@ func TestUnfinishedWork(t *testing.T) {
 		{Backups{Standby: &Standby{TimeMillis: now - 61_000}}, "", "behind", true, true},
 		{Backups{Standby: &Standby{TimeMillis: now, Problem: "p"}}, "", "incomplete", true, true},
 		{Backups{Standby: &Standby{TimeMillis: now, Keyspaces: true, Ended: true}}, "", "failed", true, true},
+		{Backups{Role: 1}, "", "", false, false},
+		{Backups{Role: 2}, "", "", true, true},
 	} {
 		says := func(lines []string, text string) bool {
 			return (len(lines) == 0) == (text == "") && strings.Contains(strings.Join(lines, ""), text)

@@ -92,6 +92,30 @@ func (c *Cluster) Limited(ctx context.Context, exact bool) ([]admin.Keyspace, er
 	}
 }
 
+// Fit tells how the data of the cluster fits its maxmemory: Fits, Refuses or TooSmall. With exact, it waits until the nodes have reported
+// the latest writes.
+func (c *Cluster) Fit(ctx context.Context, exact bool) (Fit, error) {
+	var limits map[string]string
+	if err := c.Ask(ctx, &limits, "CONFIG", "GET", "maxmemory", "maxmemory-policy"); err != nil {
+		return Fits, err
+	}
+	maxMemory, err := strconv.ParseInt(limits["maxmemory"], 10, 64)
+	if err == nil && maxMemory > 0 && exact {
+		err = pause(ctx, reportDelay)
+	}
+	if err != nil || maxMemory == 0 {
+		return Fits, err
+	}
+	var status struct{ Tablets admin.TabletCounts }
+	if err := c.Ask(ctx, &status, "QUORD.STATUS"); err != nil || status.Tablets.Bytes <= maxMemory {
+		return Fits, err
+	}
+	if evicts(maxMemory, limits["maxmemory-policy"]) {
+		return TooSmall, nil
+	}
+	return Refuses, nil
+}
+
 // checkLimits follows the last key. It returns an error if evictions have taken restored keys, or would take more of them than at the
 // source. others is the number of keys that do not come from the backup.
 func (r *restoring) checkLimits(ctx context.Context, c *Content, others int64) error {

@@ -157,7 +157,7 @@ func (p *Promotion) withArchive(ctx context.Context) (Result, error) {
 }
 
 // asItIs promotes the cluster with the keys that it has. That needs Force even if the follower has ended at a whole moment, because the
-// archive may have later writes, and the cluster may have evicted keys since.
+// archive may have later writes.
 func (p *Promotion) asItIs(ctx context.Context) (Result, error) {
 	r := p.recorded()
 	if !p.Force {

@@ -62,7 +62,7 @@ type Target struct {
 	server   *migrate.Target
 	keys     *migrate.Mirror
 	cluster  *backup.Cluster // nil unless the server is Quord
-	policies *policies       // nil unless users or keyspaces are copied
+	policies *policies       // nil if there is neither a role, nor users or keyspaces to copy
 	status   *status         // nil unless the server has taken the record
 
 	ready           bool // the first copy has ended
@@ -131,7 +131,7 @@ func (t *Target) open(ctx context.Context, login client.Login) error {
 	case unrecorded != nil:
 		fmt.Fprintf(t.o.Log, "quord: warning: the status of the target will not show its lag: %v\n", unrecorded)
 	}
-	if withPolicies {
+	if withPolicies || t.o.role != 0 {
 		t.policies = &policies{Options: t.o, cluster: t.cluster, copied: t.keys.Copied(), said: map[string]bool{}}
 	}
 	return nil

@@ -40,6 +40,9 @@ func (r Room) MayDrop() bool { return r.g.staysOnlyReplica() }
 // Evict proposes to delete keys of the applied state, to make room for others. Unless within is nil, only those go that still belong to its
 // keyspaces. It returns about the log index of the entry, or 0 if there is none.
 func (r Room) Evict(now time.Duration, keys statemachine.KeyList, within *quota.Marks) (index uint64) {
+	if r.g.head.state.Role().IsStandby() { // the node may not have that role in its registry yet
+		return 0
+	}
 	return r.propose(now, statemachine.Entry{Kind: statemachine.Eviction, Keyspaces: within, Commands: statemachine.EvictionCommands(keys, r.g.Applied())})
 }
 
