@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strconv"
@@ -64,7 +65,7 @@ func (a *app) standbyFollow() *cobra.Command {
 	cmd.Flags().BoolVar(&r.Users, "users", false, "copy the users too")
 	cmd.Flags().BoolVar(&r.keyspaces, "keyspaces", false, "copy the keyspaces too")
 	noIndexesFlag(cmd, &r.Only.NoIndexes)
-	cmd.Flags().StringVar(&discard, "discard-writes", "", "replace the keys of a cluster that programs have used. It counts once; the next time it needs a `number`, which the refusal names")
+	cmd.Flags().StringVar(&discard, "discard-writes", "", "replace the keys of a cluster that programs have used. It counts for one try; the next one needs a `number`, which the refusal names")
 	cmd.Flags().Lookup("discard-writes").NoOptDefVal = firstDiscard
 	cmd.Flags().BoolVar(&r.DryRun, "dry-run", false, "change nothing; compare once, and name the keys that would be deleted or overwritten")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -72,28 +73,22 @@ func (a *app) standbyFollow() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if r.from, err = open(args[0]); err != nil {
-			return err
-		}
 		if d != 0 {
 			err = a.confirmFound(cmd.Context(), discardStep, r.DryRun, func() string { return presentKeys(cmd.Context(), r.to, migrate.AllDatabases) })
+			if err == nil {
+				d, err = d.Use(cmd.Context(), r.to.login(2), r.DryRun, a.err)
+			}
+			if err != nil {
+				return err
+			}
 		}
-		if err != nil {
-			return err
+		var result standby.Result
+		if r.from, err = open(args[0]); err == nil {
+			result, err = r.followAsStandby(cmd.Context(), d)
 		}
-		r.status = newProgress(a.err)
-		defer r.status.show("")
-		r.Progress = backup.Progress{Log: r.status, Show: r.status.show}
-		p, err := r.plan(cmd.Context(), archive.Moment{})
-		if err != nil {
-			return err
-		}
-		fmt.Fprintf(r.Log, "quord: the standby gets no %s\n", r.leftOut())
-		result, err := standby.Follow(cmd.Context(), r.to.login(2), p, standby.Options{
-			Only: r.Only, DryRun: r.DryRun, Progress: r.Progress, Users: r.Users, Keyspaces: r.keyspaces,
-			Loaded: func(users string) { warnOfOpenUsers(r.Log, users) },
-		}, d)
-		switch r.status.show(""); {
+		switch {
+		case err != nil && d != 0 && !r.DryRun && !result.Followed:
+			return fmt.Errorf("%w\nthis try has used up %s: the next one needs %s", err, d, d+1)
 		case result.At.IsZero():
 			return err
 		case r.DryRun:
@@ -102,6 +97,21 @@ func (a *app) standbyFollow() *cobra.Command {
 		return errors.Join(err, r.printStandby(result))
 	}
 	return cmd
+}
+
+func (r *restoring) followAsStandby(ctx context.Context, d standby.Discard) (standby.Result, error) {
+	r.status = newProgress(r.err)
+	defer r.status.show("")
+	r.Progress = backup.Progress{Log: r.status, Show: r.status.show}
+	p, err := r.plan(ctx, archive.Moment{})
+	if err != nil {
+		return standby.Result{}, err
+	}
+	fmt.Fprintf(r.Log, "quord: the standby gets no %s\n", r.leftOut())
+	return standby.Follow(ctx, r.to.login(2), p, standby.Options{
+		Only: r.Only, DryRun: r.DryRun, Progress: r.Progress, Users: r.Users, Keyspaces: r.keyspaces,
+		Loaded: func(users string) { warnOfOpenUsers(r.Log, users) },
+	}, d)
 }
 
 func (a *app) standbyPromote() *cobra.Command {

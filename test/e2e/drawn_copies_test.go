@@ -178,6 +178,9 @@ func (c *drawnCopy) copy(ctx context.Context) string {
 			c.args = []string{"standby", "promote", c.place}
 		}
 		c.t.Logf("quord %v, interruption: %s, success: %t\n%.3000s", c.args, interruption, ok, said)
+		if at := slices.IndexFunc(c.args, func(arg string) bool { return strings.HasPrefix(arg, "--discard-writes") }); !ok && at >= 0 && !c.hasFollowed(ctx) {
+			c.args[at] = fmt.Sprint("--discard-writes=", c.backups(ctx).Discarded+1) // the try has used its number up
+		}
 		switch {
 		case ok:
 			return said
@@ -268,10 +271,12 @@ func (c *drawnCopy) checkRole(ctx context.Context, said string) (promoted bool) 
 }
 
 // hasFollowed reports whether the target has the record of a follower.
-func (c *drawnCopy) hasFollowed(ctx context.Context) bool {
+func (c *drawnCopy) hasFollowed(ctx context.Context) bool { return c.backups(ctx).Standby.IsRole() }
+
+func (c *drawnCopy) backups(ctx context.Context) admin.Backups {
 	s, err := c.to.WaitStatus(ctx, c.to.Nodes[0], func(admin.Status) bool { return true })
 	must(c.t, err)
-	return s.Backups.Standby.IsRole()
+	return s.Backups
 }
 
 // checkUnfinished checks the target after a failure. It had some keys before that.

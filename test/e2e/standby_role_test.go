@@ -100,7 +100,7 @@ func TestAStandbyIsARole(t *testing.T) {
 	spare.wantAt(ctx, t, "a", "newer")
 }
 
-// A paused standby needs the archive, which has its evicted keys. A follower that has stalled during a forced promotion changes nothing.
+// A paused standby needs the archive, which has later writes. A follower that has stalled during a forced promotion changes nothing.
 func TestAPromotionWithoutTheFollower(t *testing.T) {
 	t.Parallel()
 	ctx := within(t, 3*time.Minute, "promotions without the follower")
@@ -109,19 +109,21 @@ func TestAPromotionWithoutTheFollower(t *testing.T) {
 	source.archive(ctx, t)
 	spare.do(ctx, t, "SET own 1")
 	expect(ctx, t, spare.Node, 1, "not empty", "standby", "follow", source.dest)
+	expect(ctx, t, spare.Node, 1, "the next one needs --discard-writes=2", "standby", "follow", t.TempDir(), "--discard-writes")
+	expect(ctx, t, spare.Node, 1, "want --discard-writes=2", "standby", "follow", source.dest, "--discard-writes") // as a supervisor would
+	spare.wantAt(ctx, t, "own", "1")
 	spare.do(ctx, t, "DEL own")
 
 	f := spare.startFollower(ctx, t, source)
 	must(t, f.Process.Signal(syscall.SIGTERM))
 	must(t, f.Wait())
-	spare.do(ctx, t, "CONFIG SET maxmemory 1 maxmemory-policy allkeys-lru")
-	spare.wantAt(ctx, t, "a", "")
-	spare.do(ctx, t, "CONFIG SET maxmemory 0")
+	source.do(ctx, t, "SET later 1")
+	mark(ctx, t, source.db, source.dest, "end")
 	expect(ctx, t, spare.Node, 1, "only the archive can tell what the cluster lacks: want SOURCE", "standby", "promote")
 	expect(ctx, t, spare.Node, 0, "It has the keys as of", "standby", "promote", source.dest)
-	spare.wantAt(ctx, t, "a", "1")
+	spare.wantAt(ctx, t, "later", "1")
 
-	f = spare.startFollower(ctx, t, source, "--discard-writes")
+	f = spare.startFollower(ctx, t, source, "--discard-writes=2")
 	must(t, f.Process.Signal(syscall.SIGSTOP))
 	source.do(ctx, t, "SET a 2")
 	expect(ctx, t, spare.Node, 0, "may not be one whole moment", "standby", "promote", "--force")
@@ -131,6 +133,32 @@ func TestAPromotionWithoutTheFollower(t *testing.T) {
 		t.Errorf("the follower ends with %v:\n%s", err, f.output())
 	}
 	spare.wantAt(ctx, t, "a", "new")
+}
+
+// A standby copies all keys whatever its limits are. It is not promoted while one of them would evict the copies.
+func TestAStandbyAboveItsLimits(t *testing.T) {
+	t.Parallel()
+	ctx := within(t, 3*time.Minute, "the promotions")
+	source, spare := newSite(t), newSite(t)
+	const keys = 40
+	for i := range keys {
+		source.do(ctx, t, fmt.Sprint("SET cache:", i, " ", strings.Repeat("v", 1000)))
+	}
+	source.archive(ctx, t)
+	spare.do(ctx, t, "CONFIG SET maxmemory 10000 maxmemory-policy allkeys-lru", "ACL SETUSER follower on >secret ~* &* +@all -info")
+	expect(ctx, t, spare.Node, 0, "", "keyspace", "set", "cache:", "--maxmemory", "10000", "--maxmemory-policy", "allkeys-lru")
+
+	f := spare.startFollower(ctx, t, source, "--user", "follower", "--password", "secret")
+	expect(ctx, t, spare.Node, 1, "has not promoted the cluster", "standby", "promote")
+	f.await(ctx, "more data than its maxmemory, so it would evict copied keys: raise maxmemory", 1)
+	if got := spare.db.DBSize(ctx).Val(); got != keys {
+		t.Fatalf("the standby has %d of %d keys", got, keys)
+	}
+	spare.do(ctx, t, "CONFIG SET maxmemory-policy noeviction")
+	expect(ctx, t, spare.Node, 1, "so it would evict copied keys: raise the limit", "standby", "promote", source.dest)
+	expect(ctx, t, spare.Node, 0, "", "keyspace", "delete", "cache:")
+	expect(ctx, t, spare.Node, 0, "It has the keys as of", "standby", "promote", source.dest)
+	awaitReply(ctx, t, spare.db, "OOM", "SET", "cache:0", "new")
 }
 
 // Programs have changed what the follower had copied, and the source has deleted some of it since.
@@ -226,7 +254,7 @@ func TestAUserWithFewRightsCannotFollowAfterAPromotion(t *testing.T) {
 // forgetCopies tells a cluster that its imports and followers have ended, as the error of `quord standby follow` advises.
 func (s site) forgetCopies(ctx context.Context, t *testing.T, source site, database string) {
 	t.Helper()
-	expect(ctx, t, s.Node, 1, "`quord del --db "+database+" --match 'quord:imported:*'`", "standby", "follow", source.dest, "--discard-writes")
+	expect(ctx, t, s.Node, 0, "`quord del --db "+database+" --match 'quord:imported:*'`", "standby", "follow", source.dest, "--discard-writes", "--dry-run")
 	expect(ctx, t, s.Node, 0, "", "del", "--db", database, "--match", "quord:imported:*")
 }
 
@@ -248,9 +276,11 @@ func TestTheSetOfAnEarlierFollowerKeepsAClusterFromFollowing(t *testing.T) {
 	expect(ctx, t, spare.Node, 1, "not empty", "standby", "follow", source.dest)
 	expect(ctx, t, spare.Node, 0, "without --dry-run, this is an error", "standby", "follow", source.dest, "--discard-writes", "--dry-run")
 	spare.forgetCopies(ctx, t, source, "15")
-	spare.do(ctx, t, "SET a writable")
-	spare.forgetCopies(ctx, t, source, "0")
-	spare.startFollower(ctx, t, source, "--discard-writes")
+	expect(ctx, t, spare.Node, 1, "`quord del --db 0 --match", "standby", "follow", source.dest, "--discard-writes")
+	spare.do(ctx, t, "SET a writable", "DEL quord:imported:old") // as if it had expired
+	expect(ctx, t, spare.Node, 1, "want --discard-writes=2", "standby", "follow", source.dest, "--discard-writes")
+	spare.wantAt(ctx, t, "a", "writable")
+	spare.startFollower(ctx, t, source, "--discard-writes=2")
 	spare.wantAt(ctx, t, "a", "1")
 }
 
@@ -270,11 +300,11 @@ func TestAStalledToolOfAnEarlierReleaseKeepsAClusterFromFollowing(t *testing.T) 
 	expect(ctx, t, spare.Node, 1, "end that program", "standby", "follow", source.dest, "--discard-writes")
 	spare.do(ctx, t, "SET a writable")
 	spare.do(ctx, t, "QUORD.STANDBY 1") // as if the program had come while the role changed
-	expect(ctx, t, spare.Node, 1, "repeat the command\nquord: the cluster refuses writes until", "standby", "follow", source.dest, "--discard-writes")
+	expect(ctx, t, spare.Node, 1, "repeat the command\nquord: the cluster refuses writes until", "standby", "follow", source.dest, "--discard-writes=2")
 	must(t, earlier.Close())
 	other := client(t, c.Nodes[1])
 	until(ctx, t, func() bool { return !strings.Contains(other.ClientList(ctx).Val(), "earlier-release") }, func() string { return "it stays connected" })
-	spare.startFollower(ctx, t, source, "--discard-writes")
+	spare.startFollower(ctx, t, source, "--discard-writes=3")
 	spare.wantAt(ctx, t, "a", "1")
 }
 

@@ -138,14 +138,16 @@ func testCopiesEndAtAPromotion(t *testing.T, commit string, hasRestore, hasAttem
 	}
 
 	// The cluster does not follow while it finds the connections of these programs, or their sets. They must also fail if it overlooks both.
-	follow := []string{"standby", "follow", dest, "--discard-writes", "--addr", away.Nodes[1].Addr}
-	startProgram(t, present, follow...).await(t, "end that program")
+	follow := func(discard string) *program {
+		return startProgram(t, present, "standby", "follow", dest, discard, "--addr", away.Nodes[1].Addr)
+	}
+	follow("--discard-writes").await(t, "end that program")
 	must(t, spare.Pause())
-	startProgram(t, present, follow...).await(t, "has left the set")
+	follow("--discard-writes=2").await(t, "has left the set")
 	for _, database := range []string{"0", "15"} {
 		quord(t, away, away.Nodes[1], "del", "--db", database, "--match", "quord:imported:*")
 	}
-	follower := startProgram(t, present, follow...)
+	follower := follow("--discard-writes=3")
 	follower.await(t, "that uses this node")
 	follower.await(t, "changes are followed")
 	must(t, spare.Resume())

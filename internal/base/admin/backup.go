@@ -47,6 +47,8 @@ type Backups struct {
 	Promoting *Promotion `json:"promoting,omitempty"`
 	// Role is one that all tablets have reached. It is 0 unless the cluster is or was a standby of `quord standby follow`.
 	Role role.Role `json:"role,omitempty"`
+	// Discarded is the latest number with which `quord standby follow --discard-writes` was tried here, or 0.
+	Discarded int64 `json:"discarded,omitempty"`
 }
 
 // Archive describes the archive of `quord backup --follow`.
@@ -96,10 +98,12 @@ const (
 	PromotionParameter    = "backup-promotion"
 	PromotingParameter    = "backup-promoting"
 	RoleParameter         = "backup-role"
+	DiscardedParameter    = "backup-discarded"
 )
 
 // BackupsOf returns the record in the parameters of the registry.
 func BackupsOf(parameters map[string]string) Backups {
+	discarded, _ := strconv.ParseInt(parameters[DiscardedParameter], 10, 64) // 0 without the parameter
 	return Backups{
 		Latest:  recorded[Backup](parameters[LatestBackupParameter]),
 		Failed:  recorded[Backup](parameters[FailedBackupParameter]),
@@ -110,7 +114,7 @@ func BackupsOf(parameters map[string]string) Backups {
 		Promotion: recorded[Promotion](parameters[PromotionParameter]),
 		Promoting: recorded[Promotion](parameters[PromotingParameter]),
 
-		Role: RoleIn(parameters),
+		Role: RoleIn(parameters), Discarded: discarded,
 	}
 }
 

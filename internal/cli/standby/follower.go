@@ -22,11 +22,14 @@ type Result struct {
 	Whole bool
 	// Promoted tells that the cluster takes the writes of clients.
 	Promoted bool
+	// Followed tells that Follow has given the cluster the role of a standby, or has found it so.
+	Followed bool
 	// Counts are those of the latest comparison of all keys, or nil.
 	Counts *migrate.Progress
 }
 
 // Follow makes a cluster a standby, and keeps it at the end of an archive until ctx ends or Promote asks. o chooses no keys.
+// d is a result of Discard.Use.
 func Follow(ctx context.Context, login client.Login, p *archive.Plan, o Options, d Discard) (Result, error) {
 	c, err := backup.Connect(ctx, login)
 	if err != nil {
@@ -43,9 +46,11 @@ func Follow(ctx context.Context, login client.Login, p *archive.Plan, o Options,
 		return Result{}, err
 	}
 	if err := abandonRestores(ctx, c, &o); err != nil {
-		return Result{}, err
+		return Result{Followed: true}, err
 	}
-	return follow(ctx, c, login, p, o, nil)
+	r, err := follow(ctx, c, login, p, o, nil)
+	r.Followed = true
+	return r, err
 }
 
 // follower is the archive.Mirror of a cluster that has the role of a standby.
@@ -96,7 +101,7 @@ func (o *Options) checkMoment(end time.Time, request *admin.Promotion) error {
 	behind := fmt.Sprintf("the archive ends at %s, and the standby has changes until %s", moment.Format(end), moment.Format(timeOf(o.earlier.Latest())))
 	switch {
 	case request == nil:
-		return fmt.Errorf("%s: want a complete archive, or %s to lose the later changes", behind, discardFlag(o.role))
+		return fmt.Errorf("%s: want a complete archive, or %s to lose the later changes", behind, o.discard)
 	case !request.Force:
 		return fmt.Errorf("%s: want a complete archive, --force without SOURCE to keep the later changes, or SOURCE and --force to lose them", behind)
 	}

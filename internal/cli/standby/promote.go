@@ -42,8 +42,7 @@ func (p *Promotion) Promote(ctx context.Context) (r Result, err error) {
 	}
 	switch {
 	case p.role == 0:
-		return r, errors.New("the cluster is no standby of `quord standby follow`, and takes writes. Before programs use it, " +
-			"stop any supervisor that still tries that command with --discard-writes")
+		return r, errors.New("the cluster is no standby of `quord standby follow`, and takes writes")
 	case p.DryRun:
 		r = p.recorded()
 		r.Promoted = !p.role.IsStandby()
@@ -53,7 +52,7 @@ func (p *Promotion) Promote(ctx context.Context) (r Result, err error) {
 	if err := raise(ctx, p.cluster, p.role); err != nil {
 		return r, err
 	}
-	if p.record, err = askRecord(ctx, p.cluster, p.role); err != nil {
+	if err := p.readRegistry(ctx, p.cluster); err != nil {
 		return r, err
 	}
 	if !p.role.IsStandby() {

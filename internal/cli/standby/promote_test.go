@@ -110,7 +110,7 @@ func wantError(t *testing.T, err error, text string) {
 // A mirror of the archive may lag, or the archive may have lost its last files. The standby then has the only copy of the later writes.
 func TestAnEarlierArchiveDoesNotSetAStandbyBack(t *testing.T) {
 	n, early := answers(nil), &archive.Plan{Time: time.UnixMilli(999)}
-	o := Options{Progress: n.progress(), role: role.Standby(2), earlier: &admin.Standby{TimeMillis: 900, CopyingMillis: 1000}}
+	o := Options{Progress: n.progress(), role: role.Standby(2), discard: 2, earlier: &admin.Standby{TimeMillis: 900, CopyingMillis: 1000}}
 	_, err := follow(t.Context(), nil, n.login(), early, o, nil)
 	wantError(t, err, "--discard-writes=2 to lose")
 	_, err = follow(t.Context(), nil, n.login(), early, o, &admin.Promotion{})

@@ -21,6 +21,8 @@ type standing struct {
 	lowest, role role.Role
 	// record is nil unless a follower of this period has stored one.
 	record *admin.Standby
+	// discarded is admin.Backups.Discarded.
+	discarded int64
 }
 
 func askStanding(ctx context.Context, c *backup.Cluster) (s standing, err error) {
@@ -29,18 +31,19 @@ func askStanding(ctx context.Context, c *backup.Cluster) (s standing, err error)
 		s.lowest, s.role, err = askRoles(ctx, c, int64(s.lowest))
 	}
 	if err == nil {
-		s.record, err = askRecord(ctx, c, s.role)
+		err = s.readRegistry(ctx, c)
 	}
 	return s, err
 }
 
-// askRecord returns the record of a role's period, or nil.
-func askRecord(ctx context.Context, c *backup.Cluster, of role.Role) (*admin.Standby, error) {
+// readRegistry sets record and discarded.
+func (s *standing) readRegistry(ctx context.Context, c *backup.Cluster) error {
 	records, err := askRecords(ctx, c)
-	if r := records.Standby; r.IsRole() && r.Period == of.Period() {
-		return r, err
+	s.record, s.discarded = nil, records.Discarded
+	if r := records.Standby; r.IsRole() && r.Period == s.role.Period() {
+		s.record = r
 	}
-	return nil, err
+	return err
 }
 
 func askRecords(ctx context.Context, c *backup.Cluster) (admin.Backups, error) {
@@ -98,30 +101,12 @@ func tell(ctx context.Context, c *backup.Cluster, word string, message *admin.Pr
 	return err
 }
 
-// Discard is the value of --discard-writes: 0 without that flag, FirstDiscard without a number, and otherwise the period to end.
-//
-// A supervisor may start a command line with the flag again after the promotion. So each value counts only once in a cluster.
-type Discard int64
-
-// FirstDiscard counts in a cluster whose writes were never discarded. That ends the period 1, in which a standby began empty.
-const FirstDiscard Discard = -1
-
-// discardFlag returns the flag that ends the period of a role.
-func discardFlag(r role.Role) string {
-	if r.Period() > 1 {
-		return fmt.Sprint("--discard-writes=", r.Period())
-	}
-	return "--discard-writes"
-}
-
-// next returns the role with which the cluster follows a source, or why it must not.
+// next returns the role with which the cluster follows a source, or why it must not. d is a result of Discard.Use.
 func (s standing) next(source string, d Discard) (r role.Role, mustBeEmpty bool, err error) {
-	period, flag := s.role.Period(), discardFlag(s.role)
+	period, flag := s.role.Period(), s.dueDiscard()
 	switch {
-	case d == FirstDiscard && period <= 1, d > 0 && int64(d) == period:
-		return role.Standby(max(period+1, 2)), false, nil
-	case d > 0 && int64(d) > period: // it would count after a later promotion
-		return 0, false, fmt.Errorf("--discard-writes=%d is not for this cluster: want %s", d, flag)
+	case d > 0 && int64(d) >= period:
+		return role.Standby(int64(d) + 1), false, nil
 	case s.role == 0:
 		return role.Standby(1), true, nil
 	case !s.role.IsStandby() && (s.lowest != s.role || s.record != nil):
@@ -149,14 +134,14 @@ func become(ctx context.Context, c *backup.Cluster, o *Options, d Discard) error
 		return err
 	}
 	if o.role = r; r == s.role {
-		o.earlier = s.record
+		o.earlier, o.discard = s.record, s.dueDiscard()
 	}
 	check := func(present role.Role, log io.Writer) (err error) {
 		if o.earlier == nil {
 			err = requireNoEarlierTool(ctx, c, log)
 		}
 		if err == nil && mustBeEmpty {
-			err = requireEmpty(ctx, c)
+			err = requireEmpty(ctx, c, s.dueDiscard())
 		}
 		if err != nil && present.IsStandby() {
 			return fmt.Errorf("%w\nthe cluster refuses writes until `quord standby promote --force`", err)
@@ -176,10 +161,10 @@ func become(ctx context.Context, c *backup.Cluster, o *Options, d Discard) error
 	return check(r, io.Discard) // a client may have written just before
 }
 
-func requireEmpty(ctx context.Context, c *backup.Cluster) error {
+func requireEmpty(ctx context.Context, c *backup.Cluster, flag Discard) error {
 	keys, err := c.CountKeys(ctx)
 	if err != nil || keys == 0 {
 		return err
 	}
-	return fmt.Errorf("the cluster is not empty (keys: %d): want --discard-writes to replace its keys. With --dry-run, that names those which would be lost", keys)
+	return fmt.Errorf("the cluster is not empty (keys: %d): want %s to replace its keys. With --dry-run, that names those which would be lost", keys, flag)
 }

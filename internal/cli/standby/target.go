@@ -33,9 +33,10 @@ type Options struct {
 	DryRun bool
 	backup.Progress
 
-	// role is set by Follow and Promote. earlier is the record of the period's last follower, or nil.
+	// role is set by Follow and Promote. earlier is the record of the period's last follower, or nil. discard would give that record up.
 	role    role.Role
 	earlier *admin.Standby
+	discard Discard
 }
 
 // switchOver names the event at which programs begin to use the server.

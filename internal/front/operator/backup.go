@@ -35,7 +35,7 @@ type BackupNode interface {
 }
 
 const usageBackup = errSyntax + ": QUORD.BACKUP CUT id | READ id tablet index node cursor pattern | KEEP id | CLOSE id tablet | END id | " +
-	"RECORD <LATEST | FAILED | RESTORE> json | ARCHIVED json | STANDBY json; the id is a number above 0 that the caller chooses"
+	"RECORD <LATEST | FAILED | RESTORE | DISCARDED> json | ARCHIVED json | STANDBY json; the id is a number above 0 that the caller chooses"
 
 // quordBackup implements QUORD.BACKUP.
 func (c call) quordBackup(args [][]byte, out []byte) []byte {
@@ -149,8 +149,10 @@ func (c call) record(field string, value []byte) (err error) {
 		values[admin.ArchiveParameter], err = normalized[admin.Archive](value)
 	case "standby":
 		values[admin.StandbyParameter], err = normalized[admin.Standby](value)
+	case "discarded":
+		values[admin.DiscardedParameter], err = normalized[int64](value)
 	default:
-		err = errors.New("want LATEST, FAILED or RESTORE")
+		err = errors.New("want LATEST, FAILED, RESTORE or DISCARDED")
 	}
 	if err != nil {
 		return fmt.Errorf("RECORD %.20q: %w", field, err)

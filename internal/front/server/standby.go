@@ -19,10 +19,10 @@ func quordStandby(c *session, args [][]byte, out []byte) []byte {
 	}
 	switch {
 	case len(args) == 1:
-		return c.raiseRoles(0, out)
+		return c.raiseRoles(0, false, out)
 	case len(args) == 2:
 		if to, ok := command.ParseRole(args[1]); ok {
-			return c.raiseRoles(to, out)
+			return c.raiseRoles(to, true, out)
 		}
 	case len(args) == 3 && is(args[1], "ask"):
 		return c.storePromotion(admin.PromotionParameter, args[2], out)
@@ -32,13 +32,13 @@ func quordStandby(c *session, args [][]byte, out []byte) []byte {
 	return resp.AppendError(out, errSyntax+": QUORD.STANDBY [role | ASK json | ANSWER json]")
 }
 
-// raiseRoles appends the result of fencing.RaiseRoles.
-func (c *session) raiseRoles(to role.Role, out []byte) []byte {
+// raiseRoles appends the result of fencing.RaiseRoles. If it records them, the node's registry is current afterwards.
+func (c *session) raiseRoles(to role.Role, records bool, out []byte) []byte {
 	lowest, highest, err := fencing.RaiseRoles(c.besideLoop(), to)
 	if err != nil {
 		return resp.AppendError(out, err.Error())
 	}
-	if to > 0 {
+	if records {
 		if err := c.recordAttempt(rand.Uint32(), lowest); err != nil {
 			return resp.AppendError(out, fencing.Unfinished(err).Error())
 		}

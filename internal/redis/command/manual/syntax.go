@@ -10,7 +10,7 @@ import (
 var operations = map[string][]string{
 	"quord.backup": {
 		"CUT id", "READ id tablet index node cursor pattern", "KEEP id", "CLOSE id tablet", "END id",
-		"RECORD <LATEST | FAILED | RESTORE> json", "ARCHIVED json", "STANDBY json",
+		"RECORD <LATEST | FAILED | RESTORE | DISCARDED> json", "ARCHIVED json", "STANDBY json",
 	},
 	"quord.keyspace": {
 		"LIST",

@@ -1,0 +1,81 @@
+package standby
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/quorddb/quord/internal/cli/backup"
+	"github.com/quorddb/quord/internal/cli/client"
+)
+
+// Discard is the number of --discard-writes, or 0 without that flag. With the number N, a cluster begins the period N+1.
+//
+// A supervisor may start a command line with the flag again when programs use the cluster: after the promotion, or after the user has given up.
+// So each number counts for one try in a cluster, whether that succeeds or not.
+type Discard int64
+
+// FirstDiscard is the flag without a number.
+const FirstDiscard Discard = 1
+
+// String returns the flag as the user types it.
+func (d Discard) String() string {
+	if d == FirstDiscard {
+		return "--discard-writes"
+	}
+	return fmt.Sprint("--discard-writes=", int64(d))
+}
+
+// dueDiscard returns the only number that counts. A recovery may have set the registry back, so the role sets a minimum.
+func (s standing) dueDiscard() Discard { return Discard(max(s.discarded+1, s.role.Period())) }
+
+// maxSkipped bounds the numbers that a mistyped one uses up.
+const maxSkipped = 20
+
+// use returns 0 if a number is used up, and an error if it is too high. Unless it is a dry run, even such a number is used up afterwards,
+// because it would count later.
+func (s *standing) use(d Discard, dryRun bool) (Discard, error) {
+	due := s.dueDiscard()
+	if d < due {
+		return 0, nil
+	}
+	if !dryRun && d <= due+maxSkipped {
+		s.discarded = int64(d)
+	}
+	if d > due {
+		return 0, fmt.Errorf("%s is not for this cluster: want %s", d, s.dueDiscard())
+	}
+	return d, nil
+}
+
+// Use records a try in the cluster, unless it is a dry run. It returns 0 if the number is used up. It precedes all other steps that may fail.
+func (d Discard) Use(ctx context.Context, login client.Login, dryRun bool, log io.Writer) (Discard, error) {
+	c, err := backup.Connect(ctx, login)
+	if err != nil {
+		return 0, d.unrecorded(err)
+	}
+	defer c.Close()
+	// A node that has been away first catches up with the registry. If the cluster cannot be a standby yet, the try counts all the same.
+	var s standing
+	var unfit error
+	s.lowest, s.role, unfit = askRoles(ctx, c, 0)
+	if err := s.readRegistry(ctx, c); err != nil {
+		return 0, d.unrecorded(err)
+	}
+	before := s.discarded
+	counted, refusal := s.use(d, dryRun)
+	if s.discarded != before {
+		if _, err := c.Do(ctx, "QUORD.BACKUP", "RECORD", "DISCARDED", s.discarded); err != nil {
+			return 0, d.unrecorded(errors.Join(unfit, err))
+		}
+	}
+	if counted == 0 && refusal == nil {
+		fmt.Fprintf(log, "quord: %s is used up in this cluster, and has no effect\n", d)
+	}
+	return counted, refusal
+}
+
+func (d Discard) unrecorded(err error) error {
+	return fmt.Errorf("%w\nthe target has not recorded this try of %s, so a later one may delete its keys: if you give up, stop the command's supervisor", err, d)
+}
