@@ -75,15 +75,16 @@ func (a *app) standbyFollow() *cobra.Command {
 		}
 		if d != 0 {
 			err = a.confirmFound(cmd.Context(), discardStep, r.DryRun, func() string { return presentKeys(cmd.Context(), r.to, migrate.AllDatabases) })
-			if err == nil {
-				d, err = d.Use(cmd.Context(), r.to.login(2), r.DryRun, a.err)
-			}
 			if err != nil {
 				return err
 			}
+			d, err = d.Use(cmd.Context(), r.to.login(2), r.DryRun, a.err)
+		}
+		if err == nil {
+			r.from, err = open(args[0])
 		}
 		var result standby.Result
-		if r.from, err = open(args[0]); err == nil {
+		if err == nil {
 			result, err = r.followAsStandby(cmd.Context(), d)
 		}
 		switch {
@@ -127,8 +128,8 @@ func (a *app) standbyPromote() *cobra.Command {
 	}
 	r.to = a.targetFlags(cmd)
 	open := a.backupSource(cmd)
-	cmd.Flags().BoolVar(&force, "force", false, "promote a cluster that is not one whole moment of its source")
-	cmd.Flags().BoolVar(&r.DryRun, "dry-run", false, "change nothing; print the moment that the follower has recorded last")
+	cmd.Flags().BoolVar(&force, "force", false, "promote a cluster that is not one whole moment of its source, or whose limits would evict keys")
+	cmd.Flags().BoolVar(&r.DryRun, "dry-run", false, "change nothing; print the moment that the follower has recorded last, and the limits that are too low")
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		r.status = newProgress(a.err)
 		defer r.status.show("")

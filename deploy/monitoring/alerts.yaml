@@ -130,7 +130,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The standby {{ $labels.job }} lacks keys, users or keyspaces, or its command has failed"
+          summary: "The standby {{ $labels.job }} lacks keys, users or keyspaces, its limits would evict keys, or its command has failed"
       - alert: QuordCertificateExpires
         expr: (quord_tls_certificate_expiry_seconds > 0) - time() < 7 * 86400 and increase(quord_tls_handshakes_total[1d]) > 0
         for: 15m

@@ -34,7 +34,7 @@ func (n *Node) healthMetrics(e httpd.Emitter) {
 	e.Gauge("quord_restore_unfinished", "1 from the start of a restore until it has succeeded or is given up.", gauge(s.Backups.Restore != nil))
 	if b := s.Backups.Standby; b != nil {
 		e.Gauge("quord_standby_time_seconds", "Moment of its source that this standby has, since 1970; 0 during the first copy, and missing unless it is a standby.", float64(b.TimeMillis)/1000)
-		e.Gauge("quord_standby_incomplete", "1 while this standby lacks keys, users or keyspaces of that moment, or its command has failed.", gauge(b.Problem != "" || b.Ended))
+		e.Gauge("quord_standby_incomplete", "1 while this standby lacks keys, users or keyspaces of that moment, its limits would evict keys, or its command has failed.", gauge(b.Problem != "" || b.Ended))
 	}
 }
 

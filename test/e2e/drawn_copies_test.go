@@ -315,7 +315,7 @@ func (c *drawnCopy) checkKeys(ctx context.Context, said string) {
 			equal++
 		case got[key] == want:
 		case gone && !copied && (c.targetLimit.evicts() || c.sourceLimit.evicts() && c.follows):
-		case gone && strings.Contains(key, ` "cache:`) && strings.Contains(said, "so it evicts some keys now"):
+		case gone && strings.Contains(key, ` "cache:`) && strings.Contains(said, "so it evicts some keys "):
 		default:
 			c.t.Errorf("%s is\n%.300s, want\n%.300s", key, got[key], want)
 		}

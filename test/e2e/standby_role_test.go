@@ -145,20 +145,55 @@ func TestAStandbyAboveItsLimits(t *testing.T) {
 		source.do(ctx, t, fmt.Sprint("SET cache:", i, " ", strings.Repeat("v", 1000)))
 	}
 	source.archive(ctx, t)
-	spare.do(ctx, t, "CONFIG SET maxmemory 10000 maxmemory-policy allkeys-lru", "ACL SETUSER follower on >secret ~* &* +@all -info")
-	expect(ctx, t, spare.Node, 0, "", "keyspace", "set", "cache:", "--maxmemory", "10000", "--maxmemory-policy", "allkeys-lru")
-
+	spare.do(ctx, t, "CONFIG SET maxmemory 10000 maxmemory-policy allkeys-lru", "ACL SETUSER follower on >secret ~* &* +@all -info",
+		"ACL SETUSER blind on >secret ~* &* +@all -config")
+	const evicts = "so it would evict copied keys after the promotion: raise that limit"
 	f := spare.startFollower(ctx, t, source, "--user", "follower", "--password", "secret")
-	expect(ctx, t, spare.Node, 1, "has not promoted the cluster", "standby", "promote")
-	f.await(ctx, "more data than its maxmemory, so it would evict copied keys: raise maxmemory", 1)
-	if got := spare.db.DBSize(ctx).Val(); got != keys {
-		t.Fatalf("the standby has %d of %d keys", got, keys)
+	expect(ctx, t, spare.Node, 0, "a limit may evict copied keys", "status")
+	expect(ctx, t, spare.Node, 0, evicts, "standby", "promote", "--dry-run")
+	expect(ctx, t, spare.Node, 1, evicts, "standby", "promote")
+	expect(ctx, t, spare.Node, 1, "NOPERM", "standby", "promote", "--user", "blind", "--password", "secret")
+	source.do(ctx, t, "DEL cache:0")
+	spare.wantAt(ctx, t, "cache:0", "") // the follower still runs
+	if got := spare.db.DBSize(ctx).Val(); got != keys-1 {
+		t.Fatalf("the standby has %d keys", got)
 	}
+
+	// Only the follower knows that the source lacks this limit, which is a little too low.
+	spare.do(ctx, t, "CONFIG SET maxmemory 36000")
+	expect(ctx, t, spare.Node, 1, "raise that limit, which the output of the follower names", "standby", "promote")
+	_ = f.Wait() // it has failed
 	spare.do(ctx, t, "CONFIG SET maxmemory-policy noeviction")
-	expect(ctx, t, spare.Node, 1, "so it would evict copied keys: raise the limit", "standby", "promote", source.dest)
+	expect(ctx, t, spare.Node, 0, "", "keyspace", "set", "cache:", "--maxmemory", "36000", "--maxmemory-policy", "allkeys-lru")
+	expect(ctx, t, spare.Node, 1, `"cache:" has more than its maxmemory of 36000 bytes, `+evicts, "standby", "promote", source.dest)
 	expect(ctx, t, spare.Node, 0, "", "keyspace", "delete", "cache:")
-	expect(ctx, t, spare.Node, 0, "It has the keys as of", "standby", "promote", source.dest)
+	expect(ctx, t, spare.Node, 0, "answer OOM after the promotion", "standby", "promote", source.dest)
 	awaitReply(ctx, t, spare.db, "OOM", "SET", "cache:0", "new")
+}
+
+// A standby with the limit of its source has room for all keys. It deletes those that the source has deleted while no follower ran.
+func TestAStandbyNeedsNoMoreRoomThanItsSource(t *testing.T) {
+	t.Parallel()
+	ctx := within(t, 3*time.Minute, "the promotion")
+	source, spare := newSite(t), newSite(t)
+	var keys []any
+	for i := range 2000 {
+		keys = append(keys, fmt.Sprint("key:", i), i)
+	}
+	must(t, source.db.MSet(ctx, keys...).Err())
+	var size int64
+	_, err := fmt.Sscan(source.db.InfoMap(ctx, "memory").Item("Memory", "used_memory_dataset"), &size)
+	must(t, err)
+	source.archive(ctx, t)
+	spare.do(ctx, t, fmt.Sprint("CONFIG SET maxmemory-policy allkeys-lru maxmemory ", size+1000))
+	spare.startFollower(ctx, t, source).interrupt()
+	source.do(ctx, t, "DEL key:0", "SET key:1 new")
+	spare.startFollower(ctx, t, source)
+	spare.wantAt(ctx, t, "key:1", "new")
+	expect(ctx, t, spare.Node, 0, "It has the keys as of", "standby", "promote")
+	if got := spare.db.DBSize(ctx).Val(); got != 1999 {
+		t.Errorf("the promoted cluster has %d keys", got)
+	}
 }
 
 // Programs have changed what the follower had copied, and the source has deleted some of it since.
@@ -300,7 +335,7 @@ func TestAStalledToolOfAnEarlierReleaseKeepsAClusterFromFollowing(t *testing.T) 
 	expect(ctx, t, spare.Node, 1, "end that program", "standby", "follow", source.dest, "--discard-writes")
 	spare.do(ctx, t, "SET a writable")
 	spare.do(ctx, t, "QUORD.STANDBY 1") // as if the program had come while the role changed
-	expect(ctx, t, spare.Node, 1, "repeat the command\nquord: the cluster refuses writes until", "standby", "follow", source.dest, "--discard-writes=2")
+	expect(ctx, t, spare.Node, 1, "try again\nquord: the cluster refuses writes until", "standby", "follow", source.dest, "--discard-writes=2")
 	must(t, earlier.Close())
 	other := client(t, c.Nodes[1])
 	until(ctx, t, func() bool { return !strings.Contains(other.ClientList(ctx).Val(), "earlier-release") }, func() string { return "it stays connected" })

@@ -53,7 +53,12 @@ const (
 
 // FitOf judges a keyspace that has a limit. surplus tells that the cluster has keys that the source lacks.
 func FitOf(k admin.Keyspace, atSource []Keyspace, surplus bool) Fit {
-	own, l := KeyspaceOf(k), k.Limit
+	own := KeyspaceOf(k)
+	return FitOfLimit(k.Limit, slices.ContainsFunc(atSource, func(s Keyspace) bool { return s.Name() == own.Name() && s.MaxMemory == own.MaxMemory }), surplus)
+}
+
+// FitOfLimit is like FitOf for any limit.
+func FitOfLimit(l *admin.Limit, sourceHasIt, surplus bool) Fit {
 	switch {
 	case l.Bytes <= l.MaxMemory && l.Counted < 100:
 		return Uncounted
@@ -61,7 +66,7 @@ func FitOf(k admin.Keyspace, atSource []Keyspace, surplus bool) Fit {
 		return Fits
 	case !evicts(l.MaxMemory, l.Policy):
 		return Refuses
-	case !slices.ContainsFunc(atSource, func(s Keyspace) bool { return s.Name() == own.Name() && s.MaxMemory == l.MaxMemory }):
+	case !sourceHasIt:
 		return TooSmall
 	case surplus && l.Bytes > l.MaxMemory+l.MaxMemory/4: // more than the usual excess of a busy cache
 		return Crowded
@@ -73,12 +78,42 @@ func FitOf(k admin.Keyspace, atSource []Keyspace, surplus bool) Fit {
 const reportDelay = 1500 * time.Millisecond
 
 // Limited returns the keyspaces of the cluster that have a maxmemory. With exact, it waits until the nodes have reported the latest writes,
-// and until the keys are counted, as long as the patience lasts.
+// and until the keys are counted, as long as the patience lasts. A user without the right to list them gets none.
 func (c *Cluster) Limited(ctx context.Context, exact bool) ([]admin.Keyspace, error) {
+	all, err := c.limited(ctx, exact)
+	if client.Code(err) == "NOPERM" {
+		return nil, nil
+	}
+	return all, err
+}
+
+// Limits is like Limited, but needs the rights, and also returns the maxmemory of the cluster. That limit has no bytes if it is off.
+func (c *Cluster) Limits(ctx context.Context, exact bool) (whole admin.Limit, keyspaces []admin.Keyspace, err error) {
+	var config map[string]string
+	if err := c.Ask(ctx, &config, "CONFIG", "GET", "maxmemory", "maxmemory-policy"); err != nil {
+		return whole, nil, err
+	}
+	whole = admin.Limit{Policy: config["maxmemory-policy"], Counted: 100}
+	whole.MaxMemory, err = strconv.ParseInt(config["maxmemory"], 10, 64)
+	if err == nil {
+		keyspaces, err = c.limited(ctx, exact)
+	}
+	if err == nil && whole.MaxMemory > 0 && exact && len(keyspaces) == 0 {
+		err = pause(ctx, reportDelay)
+	}
+	if err == nil && whole.MaxMemory > 0 {
+		var status struct{ Tablets admin.TabletCounts }
+		err = c.Ask(ctx, &status, "QUORD.STATUS")
+		whole.Bytes = status.Tablets.Bytes
+	}
+	return whole, keyspaces, err
+}
+
+func (c *Cluster) limited(ctx context.Context, exact bool) ([]admin.Keyspace, error) {
 	for begun := time.Now(); ; {
 		waited := time.Since(begun)
 		var list admin.Keyspaces
-		if err := c.Ask(ctx, &list, "QUORD.KEYSPACE", "LIST"); err != nil && client.Code(err) != "NOPERM" {
+		if err := c.Ask(ctx, &list, "QUORD.KEYSPACE", "LIST"); err != nil {
 			return nil, fmt.Errorf("read the limits of the keyspaces: %w", err)
 		}
 		all := slices.DeleteFunc(list.Keyspaces, func(k admin.Keyspace) bool { return k.Limit == nil || k.Limit.MaxMemory == 0 })
@@ -90,30 +125,6 @@ func (c *Cluster) Limited(ctx context.Context, exact bool) ([]admin.Keyspace, er
 			return nil, err
 		}
 	}
-}
-
-// Fit tells how the data of the cluster fits its maxmemory: Fits, Refuses or TooSmall. With exact, it waits until the nodes have reported
-// the latest writes.
-func (c *Cluster) Fit(ctx context.Context, exact bool) (Fit, error) {
-	var limits map[string]string
-	if err := c.Ask(ctx, &limits, "CONFIG", "GET", "maxmemory", "maxmemory-policy"); err != nil {
-		return Fits, err
-	}
-	maxMemory, err := strconv.ParseInt(limits["maxmemory"], 10, 64)
-	if err == nil && maxMemory > 0 && exact {
-		err = pause(ctx, reportDelay)
-	}
-	if err != nil || maxMemory == 0 {
-		return Fits, err
-	}
-	var status struct{ Tablets admin.TabletCounts }
-	if err := c.Ask(ctx, &status, "QUORD.STATUS"); err != nil || status.Tablets.Bytes <= maxMemory {
-		return Fits, err
-	}
-	if evicts(maxMemory, limits["maxmemory-policy"]) {
-		return TooSmall, nil
-	}
-	return Refuses, nil
 }
 
 // checkLimits follows the last key. It returns an error if evictions have taken restored keys, or would take more of them than at the

@@ -22,6 +22,9 @@ type Copied struct {
 	Name string
 	// Spare, if not nil, is a second set at another server, for a target that may evict any key. A name counts if either set has it.
 	Spare *Copied
+	// NoKeys leaves the keys out of the set, for a target in which all keys belong to the source. Their names would take as much room as
+	// short values do.
+	NoKeys bool
 
 	expires atomic.Bool // the target has refused PERSIST
 }
@@ -42,6 +45,8 @@ const shortName = 1000
 
 // member returns the member for a key: its database and its name.
 func member(database int, name string) string { return strconv.Itoa(database) + ":" + name }
+
+func (c *Copied) omits(database int) bool { return c.NoKeys && database >= 0 }
 
 // Add adds keys. It must return before they are copied, because the copy may be interrupted. It leaves out names that are too long for
 // the target, because the target refuses these keys, too.
@@ -69,7 +74,7 @@ func (c *Copied) changeEach(ctx context.Context, command string, database int, n
 }
 
 func (c *Copied) change(ctx context.Context, command string, database int, names []string) error {
-	if len(names) == 0 {
+	if len(names) == 0 || c.omits(database) {
 		return nil
 	}
 	if c.Spare != nil {
@@ -87,7 +92,7 @@ func (c *Copied) change(ctx context.Context, command string, database int, names
 // Adopt adds keys that the target has already, for example from a file of the same source. It writes nothing if the set has them, or
 // c is nil.
 func (c *Copied) Adopt(ctx context.Context, database int, names []string) error {
-	if c == nil {
+	if c == nil || c.omits(database) {
 		return nil
 	}
 	known, err := c.lookUp(ctx, database, names)
@@ -143,6 +148,9 @@ func (c *Copied) write(ctx context.Context, commands ...[]any) error {
 
 // Contains returns those of the named keys that were copied.
 func (c *Copied) Contains(ctx context.Context, database int, names []string) ([]string, error) {
+	if c.omits(database) {
+		return nil, nil
+	}
 	copied, err := c.lookUp(ctx, database, names)
 	if err != nil || c.Spare == nil {
 		return copied, err

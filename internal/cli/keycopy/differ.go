@@ -19,7 +19,7 @@ type Differ struct {
 	// From has the keys. To is the server to which Writer writes. Both read the same database.
 	From, To *Reader
 	Writer   *Writer
-	// Copied has the keys that were copied earlier. Only these are deleted.
+	// Copied has the keys that were copied earlier. Only these are deleted, unless it has NoKeys.
 	Copied *Copied
 	// Same is called for each key that was equal already.
 	Same func()
@@ -100,9 +100,11 @@ func (d *Differ) Renew(ctx context.Context, names []string) error {
 	if err := d.finish(ctx); err != nil {
 		return err
 	}
-	copied, err := d.Copied.Contains(ctx, d.From.Database, slices.Sorted(maps.Keys(gone)))
-	if err != nil {
-		return err
+	copied := slices.Sorted(maps.Keys(gone))
+	if !d.Copied.NoKeys {
+		if copied, err = d.Copied.Contains(ctx, d.From.Database, copied); err != nil {
+			return err
+		}
 	}
 	_, err = d.remove(ctx, copied)
 	return err

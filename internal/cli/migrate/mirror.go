@@ -25,8 +25,9 @@ type Mirror struct {
 	NoFunctions, NoIndexes bool
 	// Replace allows a target with keys. DeleteSurplus deletes the chosen keys, libraries and indexes that only the target has.
 	Replace, DeleteSurplus bool
-	// NamesLosses makes a dry run name all keys and libraries that it would delete or replace.
-	NamesLosses bool
+	// Exclusive tells that only the mirror writes to the target, and needs DeleteSurplus. The copied keys are then not remembered, and a
+	// dry run names all keys and libraries that it would delete or replace.
+	Exclusive bool
 
 	m       *Migration // without a source
 	name    string
@@ -70,7 +71,8 @@ func (r *Mirror) Open(ctx context.Context, cluster string, to *Target, p *Progre
 	if r.m, err = toTarget(ctx, r.name, to, p); err != nil {
 		return err
 	}
-	if r.NamesLosses { // programs may have changed the earlier copies. With an empty set, these are named like the target's own keys.
+	r.m.copied.NoKeys = r.Exclusive
+	if r.namesLosses() { // programs may have changed the earlier copies. With an empty set, these are named like the target's own.
 		r.m.copied.Name += ":none"
 	}
 	if !r.Replace {
@@ -86,6 +88,8 @@ func (r *Mirror) Open(ctx context.Context, cluster string, to *Target, p *Progre
 	r.m.copied.Spare, r.m.refuse = &keycopy.Copied{Read: ask, Write: ask, Name: r.m.copied.Name}, r.refuse
 	return nil
 }
+
+func (r *Mirror) namesLosses() bool { return r.Exclusive && r.m.to.DryRun }
 
 // claim returns an error unless the chosen databases of the target are empty, or have an unfinished first copy.
 func (r *Mirror) claim(ctx context.Context) error {
@@ -196,7 +200,7 @@ func (r *Mirror) compareKeys(ctx context.Context, from keycopy.Private) error {
 	header := sync.OnceFunc(func() { r.logf("the target has other values of these, and would lose them:") })
 	for _, database := range r.Databases {
 		d := r.m.differFrom(from.In(database), database)
-		if r.NamesLosses {
+		if r.namesLosses() {
 			d.Replaced = func(name string) {
 				header()
 				fmt.Fprintf(r.m.p.log, "  %s\n", describeKey(changedKey{database, name}))

@@ -22,7 +22,7 @@ func (r *Mirror) findSurplus(ctx context.Context, from keycopy.Private) error {
 		d := r.m.differFrom(from.In(database), database)
 		// With the same set, keys of the target would count as matches.
 		err := r.m.to.Scan(ctx, database, pattern.NewSet(r.Match.Patterns()...), func(names []string) error {
-			names = slices.DeleteFunc(names, func(name string) bool { return strings.HasPrefix(name, copiedPrefix) })
+			names = slices.DeleteFunc(names, func(name string) bool { return !r.Exclusive && strings.HasPrefix(name, copiedPrefix) })
 			surplus, err := d.Surplus(ctx, r.chosen(from, database, names))
 			if err != nil {
 				return err
@@ -66,7 +66,7 @@ func (r *Mirror) findSurplusLibraries(ctx context.Context, wanted []keycopy.Libr
 		}
 	}
 	for _, l := range present[0] {
-		if r.NamesLosses && !slices.Contains(others, l.Name) && !slices.Contains(wanted, l) {
+		if r.namesLosses() && !slices.Contains(others, l.Name) && !slices.Contains(wanted, l) {
 			r.logf("the target has other code in the library %q, and would lose it", l.Name)
 		}
 	}

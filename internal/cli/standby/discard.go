@@ -1,12 +1,11 @@
 package standby
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 
-	"github.com/quorddb/quord/internal/cli/backup"
 	"github.com/quorddb/quord/internal/cli/client"
 )
 
@@ -49,33 +48,36 @@ func (s *standing) use(d Discard, dryRun bool) (Discard, error) {
 	return d, nil
 }
 
-// Use records a try in the cluster, unless it is a dry run. It returns 0 if the number is used up. It precedes all other steps that may fail.
+// Use records a try in the cluster, unless it is a dry run. It returns d if the number counts, and that even with an error if the cluster
+// cannot become a standby now. The caller calls it before all other steps that may fail.
 func (d Discard) Use(ctx context.Context, login client.Login, dryRun bool, log io.Writer) (Discard, error) {
-	c, err := backup.Connect(ctx, login)
+	unrecorded := func(err error) (Discard, error) {
+		if dryRun {
+			return 0, err
+		}
+		return 0, fmt.Errorf("%w\nthis try of %s is not recorded, so a later one may delete keys: if you give up, stop the command's supervisor", err, d)
+	}
+	c, err := connect(ctx, login)
 	if err != nil {
-		return 0, d.unrecorded(err)
+		return unrecorded(err)
 	}
 	defer c.Close()
-	// A node that has been away first catches up with the registry. If the cluster cannot be a standby yet, the try counts all the same.
 	var s standing
 	var unfit error
-	s.lowest, s.role, unfit = askRoles(ctx, c, 0)
+	s.lowest, s.role, unfit = askRoles(ctx, c, 0) // a node that has been away first catches up with the registry
 	if err := s.readRegistry(ctx, c); err != nil {
-		return 0, d.unrecorded(err)
+		return unrecorded(err)
 	}
 	before := s.discarded
 	counted, refusal := s.use(d, dryRun)
 	if s.discarded != before {
 		if _, err := c.Do(ctx, "QUORD.BACKUP", "RECORD", "DISCARDED", s.discarded); err != nil {
-			return 0, d.unrecorded(errors.Join(unfit, err))
+			return unrecorded(cmp.Or(unfit, err))
 		}
 	}
 	if counted == 0 && refusal == nil {
 		fmt.Fprintf(log, "quord: %s is used up in this cluster, and has no effect\n", d)
+		return 0, nil
 	}
-	return counted, refusal
-}
-
-func (d Discard) unrecorded(err error) error {
-	return fmt.Errorf("%w\nthe target has not recorded this try of %s, so a later one may delete its keys: if you give up, stop the command's supervisor", err, d)
+	return counted, cmp.Or(refusal, unfit)
 }

@@ -27,7 +27,7 @@ func requireNoCopiedKeys(ctx context.Context, c *backup.Cluster, o *Options) err
 		}
 		refusal := fmt.Errorf("an import or a follower has left the set %.200q, and a program of an earlier release could overwrite keys after the "+
 			"promotion: make sure that each such program has ended, and that no supervisor starts it again. "+
-			"Then run `quord del --db %d --match '%s'` at this cluster, and repeat the command", sets[0], database, match)
+			"Then run `quord del --db %d --match '%s'` at this cluster, and try again", sets[0], database, match)
 		if !o.DryRun {
 			return refusal
 		}
@@ -44,7 +44,7 @@ func requireNoEarlierTool(ctx context.Context, c *backup.Cluster, log io.Writer)
 	}
 	if tool := clients.EarlierTool; tool != nil {
 		return fmt.Errorf("an import or a restore of an earlier release is connected from %.100q to the node %.8s, and could overwrite keys after "+
-			"the promotion: end that program, also if it is suspended, and repeat the command", tool.Addr, tool.Node)
+			"the promotion: end that program, also if it is suspended, and try again", tool.Addr, tool.Node)
 	}
 	for _, n := range clients.Missing {
 		fmt.Fprintf(log, "quord: warning: %q %s: before the promotion, end each import or restore of an earlier release that uses this node\n", n.Addr, n.Why)

@@ -1,9 +1,11 @@
 package standby
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
@@ -31,9 +33,9 @@ type Result struct {
 // Follow makes a cluster a standby, and keeps it at the end of an archive until ctx ends or Promote asks. o chooses no keys.
 // d is a result of Discard.Use.
 func Follow(ctx context.Context, login client.Login, p *archive.Plan, o Options, d Discard) (Result, error) {
-	c, err := backup.Connect(ctx, login)
+	c, err := connect(ctx, login)
 	if err != nil {
-		return Result{}, fmt.Errorf("%w\nthe target must be a cluster of Quord: `quord restore --follow` writes to other servers", err)
+		return Result{}, err
 	}
 	defer c.Close()
 	if !o.DryRun {
@@ -53,6 +55,14 @@ func Follow(ctx context.Context, login client.Login, p *archive.Plan, o Options,
 	return r, err
 }
 
+func connect(ctx context.Context, login client.Login) (*backup.Cluster, error) {
+	c, err := backup.Connect(ctx, login)
+	if err != nil {
+		return nil, fmt.Errorf("%w\nthe target must be a cluster of Quord: `quord restore --follow` writes to other servers", err)
+	}
+	return c, nil
+}
+
 // follower is the archive.Mirror of a cluster that has the role of a standby.
 type follower struct {
 	*Target
@@ -70,6 +80,7 @@ func follow(ctx context.Context, c *backup.Cluster, login client.Login, p *archi
 		return Result{}, err
 	}
 	o.Replace, o.DeleteSurplus = true, true
+	o.sourceMaxMemory, _ = strconv.ParseInt(p.Backup().Settings["maxmemory"], 10, 64) // 0 if it is unknown
 	t, err := Open(ctx, login, o)
 	if err != nil {
 		return Result{}, err
@@ -162,14 +173,18 @@ func (f *follower) Finish(ctx context.Context, s *archive.State) error {
 	err := f.keys.Finish(ctx, s.Keys)
 	f.Whole = err == nil && !s.Omitted
 	request := f.listener.accepted()
+	var tooLow error
 	if request != nil && (f.Whole || request.Force) {
 		err = errors.Join(err, f.policies.finish(ctx))
-		err = errors.Join(err, f.policies.checkLimits(ctx, false))
+		tooLow = f.limits.check(ctx, s.Policies)
 	}
-	f.status.update(ctx, s.Time, f.problem(s), false)
+	f.status.update(ctx, s.Time, cmp.Or(f.problem(s), f.limits.problem()), false)
 	f.warnings = s.Doubts
 	if err != nil || !f.Whole {
 		f.warnings = append(f.warnings, "the cluster lacks something of that moment, which the output of the follower names")
+	}
+	if err = errors.Join(err, tooLow); tooLow != nil {
+		f.warnings = append(f.warnings, lowLimit+": raise that limit, which the output of the follower names")
 	}
 	switch {
 	case request == nil:

@@ -6,46 +6,21 @@ import (
 	"fmt"
 
 	"github.com/quorddb/quord/internal/cli/backup"
-	"github.com/quorddb/quord/internal/cli/client"
 )
 
-// A cluster with the role of a standby keeps no limit, and another target keeps no limit of a keyspace while the keyspaces are copied
-// (admin.Leeway). So the count of evictions cannot show that a limit is too low: the evictions begin only at the switch-over.
+// While the keyspaces are copied, the target keeps no limit of a keyspace (admin.Leeway). So its count of evictions cannot show that a
+// keyspace is too small: the evictions begin only when the command has ended.
 
-// checkLimits looks for data that exceeds such a limit. A limit that would evict copied keys gets a warning while there is time to mend
-// that, and an error at the end. The others get a warning at the end. surplus tells that the target has keys of its own.
+// checkLimits looks for keyspaces that exceed their limits. One that would evict far more than at the source gets a warning while there is
+// time to mend that, and an error at the end. The others get a warning at the end. surplus tells that the target has keys of its own.
 func (p *policies) checkLimits(ctx context.Context, surplus bool) error {
-	switch {
-	case p == nil:
-	case p.role != 0:
-		return errors.Join(p.checkKeyspaces(ctx, surplus), p.checkMaxMemory(ctx))
-	case p.Keyspaces:
-		return p.checkKeyspaces(ctx, surplus)
+	if p == nil || !p.Keyspaces || p.role != 0 { // see limits for a cluster with a role
+		return nil
 	}
-	return nil
-}
-
-func (p *policies) checkMaxMemory(ctx context.Context) error {
-	fit, err := p.cluster.Fit(ctx, p.last)
-	const over = "the standby has more data than its maxmemory"
-	switch {
-	case client.Code(err) == "NOPERM":
-		p.say("warning: this user may not read maxmemory: make sure that the data fits before the promotion")
-	case err != nil:
-		return fmt.Errorf("compare the data with maxmemory: %w", err)
-	case fit == backup.TooSmall && p.last:
-		return errors.New(over + ", so it would evict copied keys: raise maxmemory")
-	case fit == backup.TooSmall:
-		p.say("warning: " + over + ", so it would evict copied keys after the promotion: raise maxmemory first")
-	case fit == backup.Refuses:
-		p.say("warning: " + over + ", so writes that add data answer OOM after the promotion")
+	atSource, _, err := backup.ParsePolicies(p.items)
+	if err != nil {
+		return nil // copy has reported it
 	}
-	return nil
-}
-
-// checkKeyspaces accepts a keyspace that evicts about as many keys as at the source.
-func (p *policies) checkKeyspaces(ctx context.Context, surplus bool) error {
-	atSource, _, _ := backup.ParsePolicies(p.items) // after an error, no limit counts as that of the source
 	limited, err := p.cluster.Limited(ctx, p.last)
 	for _, k := range limited {
 		own, fit := backup.KeyspaceOf(k), backup.FitOf(k, atSource, surplus)
@@ -54,8 +29,6 @@ func (p *policies) checkKeyspaces(ctx context.Context, surplus bool) error {
 			remedy = "delete its surplus keys"
 		}
 		switch harmful := fit == backup.Crowded || fit == backup.TooSmall; {
-		case harmful && p.last && p.role != 0:
-			err = errors.Join(err, fmt.Errorf("%s, so it would evict copied keys: %s", over, remedy))
 		case harmful && p.last:
 			err = errors.Join(err, fmt.Errorf("%s, so it may evict copied keys now: %s, and repeat the command with --replace", over, remedy))
 		case harmful:

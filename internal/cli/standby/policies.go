@@ -54,9 +54,6 @@ func (p *policies) finish(ctx context.Context) error {
 }
 
 func (p *policies) copy(ctx context.Context) error {
-	if !p.Keyspaces && !p.Users {
-		return nil
-	}
 	keyspaces, users, err := backup.ParsePolicies(p.items)
 	if err != nil {
 		return fmt.Errorf("the users and keyspaces in the archive: %w", err)

@@ -46,7 +46,7 @@ func (p *Promotion) Promote(ctx context.Context) (r Result, err error) {
 	case p.DryRun:
 		r = p.recorded()
 		r.Promoted = !p.role.IsStandby()
-		return r, nil
+		return r, p.checkLimits(ctx)
 	}
 	// An earlier command may have died while it changed the role. A node that has been away also catches up with the registry.
 	if err := raise(ctx, p.cluster, p.role); err != nil {
@@ -57,6 +57,9 @@ func (p *Promotion) Promote(ctx context.Context) (r Result, err error) {
 	}
 	if !p.role.IsStandby() {
 		return p.complete(ctx, p.recorded())
+	}
+	if err := p.checkLimits(ctx); err != nil {
+		return r, err
 	}
 	if p.record != nil && !p.record.Paused {
 		answer, err := p.askFollower(ctx)
@@ -81,6 +84,24 @@ func (p *Promotion) Promote(ctx context.Context) (r Result, err error) {
 		return p.withArchive(ctx)
 	}
 	return p.asItIs(ctx)
+}
+
+// checkLimits refuses a limit that is far too low while the follower still runs, so that the user can raise it and repeat the command. It
+// warns of the others, because nobody may read the follower's output.
+func (p *Promotion) checkLimits(ctx context.Context) error {
+	if !p.role.IsStandby() {
+		return nil
+	}
+	l := limits{cluster: p.cluster, log: p.Log, said: map[string]bool{}}
+	err := l.judge(ctx, false, func(backup.Keyspace) bool { return true }) // only the follower knows the limits of the source
+	switch {
+	case err == nil:
+	case p.Force || p.DryRun:
+		fmt.Fprintf(p.Log, "quord: warning: %v\n", err)
+	default:
+		return fmt.Errorf("%w\nthe cluster is not promoted: want --force to let it evict keys", err)
+	}
+	return nil
 }
 
 func timeOf(millis int64) time.Time {

@@ -53,8 +53,13 @@ func (n *fakeNode) serve(conn net.Conn) {
 		n.commands += text + "\n"
 		reply := n.answer(text)
 		n.mu.Unlock()
-		if text == "QUORD.RING" {
+		switch text {
+		case "QUORD.RING":
 			reply = "%1 +cluster +spare"
+		case "CONFIG GET maxmemory maxmemory-policy":
+			reply = "%1 +maxmemory +0"
+		case "QUORD.KEYSPACE LIST":
+			reply = "%0"
 		}
 		switch {
 		case reply == "":

@@ -1,6 +1,7 @@
 package standby
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,6 +38,8 @@ type Options struct {
 	role    role.Role
 	earlier *admin.Standby
 	discard Discard
+	// sourceMaxMemory is the maxmemory that the source had at its backup, or 0.
+	sourceMaxMemory int64
 }
 
 // switchOver names the event at which programs begin to use the server.
@@ -63,7 +66,8 @@ type Target struct {
 	server   *migrate.Target
 	keys     *migrate.Mirror
 	cluster  *backup.Cluster // nil unless the server is Quord
-	policies *policies       // nil if there is neither a role, nor users or keyspaces to copy
+	policies *policies       // nil unless users or keyspaces are copied
+	limits   *limits         // nil unless the server has the role of a standby
 	status   *status         // nil unless the server has taken the record
 
 	ready           bool // the first copy has ended
@@ -79,7 +83,7 @@ func Open(ctx context.Context, login client.Login, o Options) (*Target, error) {
 	t.server = &migrate.Target{Deployment: deployment.New(writer), Database: migrate.AllDatabases, DryRun: o.DryRun}
 	t.keys = &migrate.Mirror{
 		Match: o.Only.Match, NoFunctions: !o.Only.All(), NoIndexes: !o.Only.HasIndexes(), Replace: o.Replace, DeleteSurplus: o.DeleteSurplus,
-		NamesLosses: o.DryRun && o.role != 0,
+		Exclusive: o.role != 0,
 	}
 	for database := range uint8(record.Databases) {
 		if o.Only.HasDatabase(database) {
@@ -132,7 +136,10 @@ func (t *Target) open(ctx context.Context, login client.Login) error {
 	case unrecorded != nil:
 		fmt.Fprintf(t.o.Log, "quord: warning: the status of the target will not show its lag: %v\n", unrecorded)
 	}
-	if withPolicies || t.o.role != 0 {
+	if t.o.role != 0 {
+		t.limits = &limits{cluster: t.cluster, sourceMaxMemory: t.o.sourceMaxMemory, log: t.o.Log, said: map[string]bool{}}
+	}
+	if withPolicies {
 		t.policies = &policies{Options: t.o, cluster: t.cluster, copied: t.keys.Copied(), said: map[string]bool{}}
 	}
 	return nil
@@ -172,9 +179,10 @@ func (t *Target) Copy(ctx context.Context, s *archive.State) error {
 	if looks {
 		t.keys.LookForEvictions(ctx)
 		_ = t.policies.checkLimits(ctx, t.keys.KeepsSurplus()) // it fails only if the target does not answer, and Finish asks again
+		t.limits.look(ctx, s.Policies)
 	}
 	problem := t.problem(s)
-	t.status.update(ctx, s.Time, problem, looks)
+	t.status.update(ctx, s.Time, cmp.Or(problem, t.limits.problem()), looks)
 	if t.promotes && !t.ready && problem != "" {
 		fmt.Fprintf(t.o.Log, "quord: the copy as of %s is incomplete: %s\n", moment.Format(s.Time), problem)
 	}
