@@ -16,9 +16,12 @@ type testRun struct {
 	output string            // of the compiler and of all tests
 }
 
+// quickly halves the time of the compiler. Without inlining, fewer mutations change export data too (reuse.go).
+const quickly = "-gcflags=github.com/quorddb/quord/...=-l -dwarf=false"
+
 // runTests runs tests of a package. A failed test or build is no error.
 func runTests(root, pkg string, tests []string, flags ...string) (testRun, error) {
-	args := []string{"test", "-json", "-vet=off", "-count=1", "-timeout=5m", "-run=^(" + strings.Join(tests, "|") + ")$"}
+	args := []string{"test", "-json", "-vet=off", quickly, "-count=1", "-timeout=5m", "-run=^(" + strings.Join(tests, "|") + ")$"}
 	args = append(append(args, flags...), "./"+pkg)
 	cmd := exec.Command("go", args...)
 	cmd.Dir = root

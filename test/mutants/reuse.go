@@ -31,6 +31,7 @@ func reuseFlag(dir string) (string, error) {
 func runTool(dir, tool string, args []string) error {
 	cmd := exec.Command(tool, args...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
+	cmd.Env = append(os.Environ(), "GOGC=off", "GOMEMLIMIT=1GiB") // as GOTEST in the Makefile
 	out, id := valueOf(args, "-o"), []byte(valueOf(args, "-buildid"))
 	if filepath.Base(tool) != "compile" || out == "" || len(id) == 0 || slices.Contains(args, "-asmhdr") || slices.Contains(args, "-embedcfg") {
 		return cmd.Run() // the last two have further inputs or results
