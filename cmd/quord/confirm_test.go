@@ -122,3 +122,18 @@ func TestStepsThatCannotBeUndoneAsk(t *testing.T) {
 		t.Errorf("the list of one backup and an incomplete one:\n%s", list)
 	}
 }
+
+// These steps need a dead node, or a cluster of an earlier format.
+func TestRemovalsAndANewFormatAsk(t *testing.T) {
+	f := newFixture(t)
+	f.startUntil("quord serve --dir node --addr 127.0.0.1:$PORT --zone upgraded", "fake node at")
+	for line, cost := range map[string]string{
+		"remove dead":  "QUORD.REMOVE " + fakeDead + " DRYRUN\nquord: this cannot be undone: " + removeStep.loss,
+		"replace dead": "QUORD.REPLACE " + fakeDead + " DRYRUN\nquord: this cannot be undone: " + replaceStep.loss,
+		"set format 2": "this cannot be undone: " + formatStep.loss,
+	} {
+		if code, out := f.typed(line, "n\n"); code != exitFailed || !strings.HasSuffix(out, cost+"\nGo on? [y/N] quord: nothing was changed\n") {
+			t.Errorf("%s: exit code %d, want a question:\n%s", line, code, out)
+		}
+	}
+}

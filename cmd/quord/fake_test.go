@@ -298,7 +298,11 @@ func (n *fakeNode) ring() admin.Ring {
 	}
 	tablets[0].Leader, tablets[0].Keys, tablets[0].Bytes, tablets[0].ReadsPerSec, tablets[0].WritesPerSec, tablets[0].CPUPercent = fakeID, 5000, 3<<20, 700, 90, 40
 	tablets[0].Split = &admin.SplitProgress{Step: "counting", Done: 1000, Total: 2500}
-	return admin.Ring{Cluster: "c0ffee", Replicas: 3, Tablets: 16, Nodes: []admin.Node{node(fakeID, "up", 0.5), node(fakeOther, "up", 0.5), node(fakeDead, "down", 0)}, TabletList: tablets}
+	r := admin.Ring{Cluster: "c0ffee", Replicas: 3, Tablets: 16, Nodes: []admin.Node{node(fakeID, "up", 0.5), node(fakeOther, "up", 0.5), node(fakeDead, "down", 0)}, TabletList: tablets}
+	if n.cfg.Zone == "upgraded" {
+		r.Upgrade = admin.Upgrade{Format: 1, NewestFormat: 2}
+	}
+	return r
 }
 
 func (n *fakeNode) status() admin.Status {
