@@ -148,7 +148,10 @@ func TestAStandbyAboveItsLimits(t *testing.T) {
 	spare.do(ctx, t, "CONFIG SET maxmemory 10000 maxmemory-policy allkeys-lru", "ACL SETUSER follower on >secret ~* &* +@all -info",
 		"ACL SETUSER blind on >secret ~* &* +@all -config")
 	const evicts = "so it would evict copied keys after the promotion: raise that limit"
-	f := spare.startFollower(ctx, t, source, "--user", "follower", "--password", "secret")
+	f := spare.startFollower(ctx, t, source, "--user", "blind", "--password", "secret")
+	expect(ctx, t, spare.Node, 0, "the follower cannot read the limits", "status")
+	f.interrupt()
+	f = spare.startFollower(ctx, t, source, "--user", "follower", "--password", "secret")
 	expect(ctx, t, spare.Node, 0, "a limit may evict copied keys", "status")
 	expect(ctx, t, spare.Node, 0, evicts, "standby", "promote", "--dry-run")
 	expect(ctx, t, spare.Node, 1, evicts, "standby", "promote")
@@ -161,7 +164,7 @@ func TestAStandbyAboveItsLimits(t *testing.T) {
 
 	// Only the follower knows that the source lacks this limit, which is a little too low.
 	spare.do(ctx, t, "CONFIG SET maxmemory 36000")
-	expect(ctx, t, spare.Node, 1, "raise that limit, which the output of the follower names", "standby", "promote")
+	expect(ctx, t, spare.Node, 1, "a limit may evict copied keys after the promotion: the output of the follower", "standby", "promote")
 	_ = f.Wait() // it has failed
 	spare.do(ctx, t, "CONFIG SET maxmemory-policy noeviction")
 	expect(ctx, t, spare.Node, 0, "", "keyspace", "set", "cache:", "--maxmemory", "36000", "--maxmemory-policy", "allkeys-lru")
@@ -188,10 +191,14 @@ func TestAStandbyNeedsNoMoreRoomThanItsSource(t *testing.T) {
 	spare.do(ctx, t, fmt.Sprint("CONFIG SET maxmemory-policy allkeys-lru maxmemory ", size+1000))
 	spare.startFollower(ctx, t, source).interrupt()
 	source.do(ctx, t, "DEL key:0", "SET key:1 new")
-	spare.startFollower(ctx, t, source)
+	mark(ctx, t, source.db, source.dest, "end")
+	f := spare.startFollower(ctx, t, source)
 	spare.wantAt(ctx, t, "key:1", "new")
+	if strings.Contains(f.output(), "surplus") {
+		t.Errorf("the follower takes a deleted copy for a foreign key:\n%s", f.output())
+	}
 	expect(ctx, t, spare.Node, 0, "It has the keys as of", "standby", "promote")
-	if got := spare.db.DBSize(ctx).Val(); got != 1999 {
+	if got := spare.db.DBSize(ctx).Val(); got != 2000 { // with the mark
 		t.Errorf("the promoted cluster has %d keys", got)
 	}
 }

@@ -16,7 +16,7 @@ import "regexp"
 // EarlierToolName is the name that a node gives to the connection of an import or a restore with neither a mark nor an attempt.
 const EarlierToolName = "quord-copy-of-an-earlier-release"
 
-// CopiedPrefix begins the name of the set in which `quord import --from` and a follower keep the names of the keys that they have copied.
+// CopiedPrefix begins the name of the set in which `quord import --from` and `quord restore --follow` keep the names of the keys that they have copied.
 const CopiedPrefix = "quord:imported:"
 
 var jobOfCopy = regexp.MustCompile(`(?s)^(restore|import .* into -?\d+)$`)

@@ -28,6 +28,9 @@ type Mirror struct {
 	// Exclusive tells that only the mirror writes to the target, and needs DeleteSurplus. The copied keys are then not remembered, and a
 	// dry run names all keys and libraries that it would delete or replace.
 	Exclusive bool
+	// OnlyCopies tells that all keys of an exclusive target were copied from the source, so the log does not name deleted ones as surplus.
+	// The first comparison sets it.
+	OnlyCopies bool
 
 	m       *Migration // without a source
 	name    string
@@ -175,6 +178,7 @@ func (r *Mirror) Compare(ctx context.Context, from keycopy.Private) (err error) 
 			return err
 		}
 	}
+	r.OnlyCopies = r.Exclusive
 	r.sumUpSurplus()
 	r.forgetMended()
 	r.Match.Warn(m.p.log)

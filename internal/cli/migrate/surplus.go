@@ -28,7 +28,9 @@ func (r *Mirror) findSurplus(ctx context.Context, from keycopy.Private) error {
 				return err
 			}
 			for _, name := range surplus {
-				r.noteSurplus(describeKey(changedKey{database, name}))
+				if !r.OnlyCopies || r.namesLosses() {
+					r.noteSurplus(describeKey(changedKey{database, name}))
+				}
 			}
 			if !r.DeleteSurplus {
 				return nil

@@ -9,10 +9,14 @@ import (
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/cli/backup"
+	"github.com/quorddb/quord/internal/cli/client"
 )
 
-// lowLimit is the problem of a standby whose data does not fit.
-const lowLimit = "a limit may evict copied keys after the promotion"
+// The values of admin.Standby.Problem that concern limits.
+const (
+	lowLimit      = "a limit may evict copied keys after the promotion"
+	unknownLimits = "the follower cannot read the limits, so the promotion needs --force"
+)
 
 // limits compares the data of a cluster with its maxmemory and the limits of its keyspaces. While the cluster has the role of a standby, it
 // keeps none of them (admin.Leeway), so the evictions would begin with the promotion. The methods look and problem of nil do nothing.
@@ -21,7 +25,7 @@ type limits struct {
 	sourceMaxMemory int64
 	log             io.Writer
 	said            map[string]bool // each warning is logged once
-	tooLow          bool            // at the latest look
+	trouble         string          // at the latest look: lowLimit, unknownLimits or nothing
 }
 
 // look logs the result of a quick check. policies are those of the source.
@@ -40,19 +44,19 @@ func (l *limits) check(ctx context.Context, policies []byte) error {
 }
 
 func (l *limits) problem() string {
-	if l == nil || !l.tooLow {
+	if l == nil {
 		return ""
 	}
-	return lowLimit
+	return l.trouble
 }
 
-// sourceHas returns the function that reports whether the source has the same limit.
+// sourceHas returns the function that reports whether the source has the same limit, or a lower one.
 func (l *limits) sourceHas(policies []byte) func(backup.Keyspace) bool {
 	all, _, _ := backup.ParsePolicies(policies) // after an error, the source counts as having none
 	all = append(all, wholeCluster(l.sourceMaxMemory))
 	return func(k backup.Keyspace) bool {
 		return slices.ContainsFunc(all, func(s backup.Keyspace) bool {
-			return s.Prefix == k.Prefix && s.DB == k.DB && s.MaxMemory == k.MaxMemory
+			return s.Prefix == k.Prefix && s.DB == k.DB && 0 < s.MaxMemory && s.MaxMemory <= k.MaxMemory
 		})
 	}
 }
@@ -67,14 +71,19 @@ func wholeCluster(maxMemory int64) backup.Keyspace {
 func (l *limits) judge(ctx context.Context, exact bool, sourceHas func(backup.Keyspace) bool) error {
 	whole, keyspaces, err := l.cluster.Limits(ctx, exact)
 	if err != nil {
-		return fmt.Errorf("compare the data with the limits: %w", err)
+		if exact || client.Code(err) == "NOPERM" { // otherwise the next look may succeed
+			l.trouble = unknownLimits
+		}
+		return fmt.Errorf("cannot tell whether a limit would evict copied keys: %w", err)
 	}
 	err = l.judgeOne("the cluster", &whole, exact, sourceHas(wholeCluster(whole.MaxMemory)))
 	for _, k := range keyspaces {
 		own := backup.KeyspaceOf(k)
 		err = errors.Join(err, l.judgeOne("the keyspace "+own.Name(), k.Limit, exact, sourceHas(own)))
 	}
-	l.tooLow = err != nil
+	if l.trouble = ""; err != nil {
+		l.trouble = lowLimit
+	}
 	return err
 }
 

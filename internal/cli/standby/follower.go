@@ -173,18 +173,19 @@ func (f *follower) Finish(ctx context.Context, s *archive.State) error {
 	err := f.keys.Finish(ctx, s.Keys)
 	f.Whole = err == nil && !s.Omitted
 	request := f.listener.accepted()
-	var tooLow error
+	var unfit error
 	if request != nil && (f.Whole || request.Force) {
 		err = errors.Join(err, f.policies.finish(ctx))
-		tooLow = f.limits.check(ctx, s.Policies)
+		unfit = f.limits.check(ctx, s.Policies)
 	}
 	f.status.update(ctx, s.Time, cmp.Or(f.problem(s), f.limits.problem()), false)
 	f.warnings = s.Doubts
 	if err != nil || !f.Whole {
 		f.warnings = append(f.warnings, "the cluster lacks something of that moment, which the output of the follower names")
 	}
-	if err = errors.Join(err, tooLow); tooLow != nil {
-		f.warnings = append(f.warnings, lowLimit+": raise that limit, which the output of the follower names")
+	if unfit != nil {
+		err = errors.Join(err, unfit)
+		f.warnings = append(f.warnings, f.limits.problem()+": the output of the follower has the details")
 	}
 	switch {
 	case request == nil:

@@ -99,7 +99,7 @@ func (p *Promotion) checkLimits(ctx context.Context) error {
 	case p.Force || p.DryRun:
 		fmt.Fprintf(p.Log, "quord: warning: %v\n", err)
 	default:
-		return fmt.Errorf("%w\nthe cluster is not promoted: want --force to let it evict keys", err)
+		return fmt.Errorf("%w\nthe cluster is not promoted: want --force to accept that", err)
 	}
 	return nil
 }

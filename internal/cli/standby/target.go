@@ -83,7 +83,7 @@ func Open(ctx context.Context, login client.Login, o Options) (*Target, error) {
 	t.server = &migrate.Target{Deployment: deployment.New(writer), Database: migrate.AllDatabases, DryRun: o.DryRun}
 	t.keys = &migrate.Mirror{
 		Match: o.Only.Match, NoFunctions: !o.Only.All(), NoIndexes: !o.Only.HasIndexes(), Replace: o.Replace, DeleteSurplus: o.DeleteSurplus,
-		Exclusive: o.role != 0,
+		Exclusive: o.role != 0, OnlyCopies: o.earlier != nil,
 	}
 	for database := range uint8(record.Databases) {
 		if o.Only.HasDatabase(database) {

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/role"
 )
 
@@ -54,6 +55,9 @@ func (r *Registry) setParameters(c *SetParameters) *Error {
 	maps.Copy(next, c.Values)
 	if admin.RoleIn(next) < r.Role() {
 		next[admin.RoleParameter] = r.parameters[admin.RoleParameter]
+	}
+	if _, set := c.Values[admin.DiscardedParameter]; set && r.settings.Has(format.StandbyRole) && admin.BackupsOf(next).Discarded < admin.BackupsOf(r.parameters).Discarded {
+		return refuse(ErrInvalid, "a higher number of --discard-writes has been tried already")
 	}
 	if _, set := c.Values[admin.StandbyParameter]; set && admin.BackupsOf(next).Standby.Forgets(admin.BackupsOf(r.parameters).Standby) {
 		return refuse(ErrInvalid, "another follower has copied a later moment meanwhile: only one follower may run")

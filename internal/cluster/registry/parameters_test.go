@@ -5,6 +5,8 @@ import (
 	"maps"
 	"strings"
 	"testing"
+
+	"github.com/quorddb/quord/internal/base/format"
 )
 
 // A parameter that CONFIG SET has changed stays changed, through restarts and beside later changes.
@@ -39,6 +41,19 @@ func TestParametersStay(t *testing.T) {
 	}
 	if err := r.Apply(Command{SetParameters: &SetParameters{Values: many}}, 1).Err(); !errors.Is(err, ErrInvalid) {
 		t.Errorf("%d parameters: %v", len(many), err)
+	}
+}
+
+// A node with a stale registry must not let a number of --discard-writes count again. A node of format 4 knows no such rule.
+func TestTheDiscardedNumberOnlyRises(t *testing.T) {
+	for f, want := range map[format.Number]string{format.StandbyRole.Since - 1: "1", format.StandbyRole.Since: "3"} {
+		r := &Registry{settings: Settings{Format: uint32(f)}}
+		for _, number := range []string{"2", "3", "1"} {
+			r.setParameters(&SetParameters{Values: map[string]string{"backup-discarded": number}})
+		}
+		if got := r.Parameters()["backup-discarded"]; got != want {
+			t.Errorf("in format %d, the number is %s", f, got)
+		}
 	}
 }
 
