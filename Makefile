@@ -303,7 +303,8 @@ podman: for-places ## the same with the images, under podman with Compose
 	$(PLACE)
 
 kubernetes: for-places ## the same with the chart, in a Kubernetes of one machine
-	@tools/debian-packages.sh podman=podman runc=runc iptables=iptables containerd=containerd /usr/lib/cni/bridge=containernetworking-plugins openssl=openssl
+	@tools/debian-packages.sh podman=podman runc=runc iptables=iptables /usr/lib/podman/netavark=netavark containerd=containerd \
+		/usr/lib/cni/bridge=containernetworking-plugins openssl=openssl
 	@tools/conda.sh helm 4 kubernetes-helm
 	@tools/conda.sh kubernetes 1.34 kubernetes-server kubernetes-node=1.34 kubernetes-client=1.34 etcd coredns
 	$(PLACE)
