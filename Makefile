@@ -110,7 +110,7 @@ check: packages stages ## lint, the tests at full size, the race detector, real 
 	@bin/tools/stages -beside '$(CHECK_BESIDE)' $(CHECK_STAGES)
 
 .PHONY: soak
-soak: packages stages ## the long checks, with fresh seeds; over two hours (some: make soak STAGES='chaos fuzz' SEED=7)
+soak: packages stages ## the long checks, with fresh seeds; several hours (some: make soak STAGES='chaos fuzz' SEED=7)
 	@echo "soak: SEED=$(SEED)"
 	@bin/tools/stages -strict $(or $(STAGES),-beside '$(SOAK_BESIDE)' -after '$(SOAK_AFTER)' $(SOAK_STAGES)) || \
 		{ echo "soak: a stage again with the same seeds: make soak SEED=$(SEED) STAGES=name"; exit 1; }
