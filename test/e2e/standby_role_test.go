@@ -135,7 +135,7 @@ func TestAPromotionWithoutTheFollower(t *testing.T) {
 	spare.wantAt(ctx, t, "a", "new")
 }
 
-// A standby copies all keys whatever its limits are. It is not promoted while one of them would evict the copies.
+// A standby copies all keys, even beyond its limits. It is not promoted while one of them would evict the copies.
 func TestAStandbyAboveItsLimits(t *testing.T) {
 	t.Parallel()
 	ctx := within(t, 3*time.Minute, "the promotions")
@@ -174,7 +174,7 @@ func TestAStandbyAboveItsLimits(t *testing.T) {
 	awaitReply(ctx, t, spare.db, "OOM", "SET", "cache:0", "new")
 }
 
-// A standby with the limit of its source has room for all keys. It deletes those that the source has deleted while no follower ran.
+// A standby with the limit of its source has room for all keys. It also gets the source's deletions from the time without a follower.
 func TestAStandbyNeedsNoMoreRoomThanItsSource(t *testing.T) {
 	t.Parallel()
 	ctx := within(t, 3*time.Minute, "the promotion")

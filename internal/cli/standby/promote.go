@@ -87,7 +87,7 @@ func (p *Promotion) Promote(ctx context.Context) (r Result, err error) {
 }
 
 // checkLimits refuses a limit that is far too low while the follower still runs, so that the user can raise it and repeat the command. It
-// warns of the others, because nobody may read the follower's output.
+// warns of other exceeded limits, because the follower's output may have no reader.
 func (p *Promotion) checkLimits(ctx context.Context) error {
 	if !p.role.IsStandby() {
 		return nil
