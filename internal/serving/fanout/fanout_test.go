@@ -90,3 +90,30 @@ func TestAimKeepsTheFirstDeadline(t *testing.T) {
 		t.Errorf("the request ends with %v, in one of %d tablets", err, h.slots.Len())
 	}
 }
+
+// Two tablets are split, so the second one has to wait until KEYS has read the halves of the first one. That must not use up its time.
+func TestATabletThatWaitsGetsANewDeadline(t *testing.T) {
+	h := &fakeHost{slots: slot.Uniform(2)}
+	w := NewWalk(Tablets(h.slots), struct{}{})
+	h.slots = slot.Uniform(4)
+	h.answer = func(r *request.Request) *request.Failure {
+		if r.Deadline <= h.now {
+			t.Errorf("at %v, tablet %d is asked with the deadline %v", h.now, r.Tablet, r.Deadline)
+		}
+		if r.TabletEnd != h.slots.Range(r.Tablet).End {
+			return &request.Failure{Outcome: request.Moved}
+		}
+		return nil
+	}
+	passed := 0
+	for w.Left() > 0 {
+		for _, p := range w.Step(h, Ask, 2, func(p *Part[struct{}]) *request.Request { return p.Request(request.AnyLayout, flush) }) {
+			h.now += timeout
+			w.Pass(p)
+			passed++
+		}
+	}
+	if passed != 4 {
+		t.Errorf("%d of 4 tablets have answered", passed)
+	}
+}

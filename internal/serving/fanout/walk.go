@@ -30,6 +30,7 @@ type Part[C any] struct {
 
 	asked    bool          // Last is under way
 	deadline time.Duration // of Last if it was redirected; otherwise 0
+	due      bool          // Idle was called since the end of Last
 }
 
 // NewWalk returns a Walk over tablets, which all begin at the cursor start.
@@ -57,6 +58,12 @@ func (w *Walk[C]) openUpTo(n int) {
 // Idle returns those of the first width tablets that have no request under way.
 func (w *Walk[C]) Idle(width int) []*Part[C] {
 	w.openUpTo(width)
+	for _, p := range w.open {
+		if p.due { // it had to wait for other tablets, which may have taken all its time
+			p.deadline = 0
+		}
+		p.due = true
+	}
 	first := slices.Clone(w.open[:min(width, len(w.open))])
 	return slices.DeleteFunc(first, func(p *Part[C]) bool { return p.asked })
 }
@@ -70,9 +77,9 @@ func (p *Part[C]) Request(layout uint64, cmd request.Command) *request.Request {
 }
 
 // Ended notes the end of a tablet's request, and reports whether that was Redirected. Then the walk goes on with the tablets that have these
-// slots now. The first of them is p, and its next request gets the same deadline.
+// slots now. The first of them is p, and its next request gets the same deadline, unless it has to wait for other tablets.
 func (w *Walk[C]) Ended(p *Part[C], slots *slot.Map) (redirected bool) {
-	p.asked, p.deadline = false, 0
+	p.asked, p.due, p.deadline = false, false, 0
 	if !Redirected(slots, p.Last) {
 		return false
 	}
