@@ -347,7 +347,7 @@ seeds: packages valkey ## property tests (CHECKS cases each), stories and SEQUEN
 
 .PHONY: worlds
 worlds: ## WORLDS simulated clusters under faults, with fresh seeds
-	$(GOTEST) -timeout $(SOAK_TIMEOUT) ./internal/sim -run 'Worlds|TestKeysMove|TestSearchesAreNeverPartial' -seed $(SEED) -seeds $(WORLDS)
+	$(GOTEST) -timeout $(SOAK_TIMEOUT) ./internal/sim -run 'Worlds|TestKeysMove|TestSearchesAreNeverPartial|TestCommandsOnAllKeys' -seed $(SEED) -seeds $(WORLDS)
 
 .PHONY: footprint
 footprint: ## a real node: disk space returns, memory stays within its bound, expiry keeps up

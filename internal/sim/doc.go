@@ -27,7 +27,7 @@
 //   - with --transactions: the history across tablets is strictly serializable, and EXEC answers null only after a change
 //   - with --searchers: every result agrees with versions that the indexed keys had during its search, and no snapshot stays open
 //   - with --scanners: SCAN and KEYS find every key that exists throughout, DBSIZE is exact, and a flush leaves no key. WAIT counts only
-//     replicas that have the write on disk. Each job is taken once, and no worker waits beside one
+//     replicas that have the write on disk. Each job is taken once, and in the end no worker waits beside one
 //   - with --announcers: no message of a write comes twice, and without failures they keep the order of the commits
 //   - with --feed: a replay of all changes, also after a backup, shows only whole transactions, and ends with the keys of the
 //     cluster

@@ -223,9 +223,23 @@ func (s *Scanners) Check() (keys int) {
 		s.w.violate("only %d of %d keys could be written", s.stocked, stockSize)
 		return 0
 	}
+	s.checkScan()
 	s.workers.check()
 	s.workers.Stop()
 	return stockSize + s.scratch + 1 // waitedKey
+}
+
+// checkScan requires that a SCAN comes to its end, because the clients repeat a call that fails.
+func (s *Scanners) checkScan() {
+	ended, givenUp := false, false
+	s.w.scan(s.w.generator("the last SCAN"), stockDatabase, eval.ScanOptions{Count: stockSize}, func() bool { return givenUp }, func(found map[string]int) {
+		ended = true
+		s.checkStock("SCAN", found)
+	})
+	s.w.Until(time.Minute, func() bool { return ended })
+	if givenUp = !ended; givenUp {
+		s.w.violate("SCAN does not end on the settled cluster")
+	}
 }
 
 // scan goes through a database with SCAN, each call through another node. Unless stopped ends it, it calls then with how often it has found
@@ -236,6 +250,9 @@ func (w *World) scan(chance *rand.Rand, database uint8, o eval.ScanOptions, stop
 		c.Database = database
 		next, keys, err := allkeys.Scan(c, o)
 		if err != nil {
+			if !isTransient(err) {
+				w.violate("SCAN fails: %v", err)
+			}
 			return // the client repeats the call
 		}
 		countKeys(found, keys)

@@ -41,3 +41,12 @@ func TestCommandsOnAllKeysFollowMoves(t *testing.T) {
 		t.Error("no command has met a move")
 	}
 }
+
+// Nodes crash while tablets are split and keys move.
+func TestCommandsOnAllKeysSurviveCrashes(t *testing.T) {
+	for i := range uint64(short.Choose(*seeds, 1)) {
+		if res := runScanners(t, *firstSeed+i, 3, 2, "divide,relocate,kill,power,delay"); res.Scans < 100 {
+			t.Errorf("no useful run: %d replies were checked, and the faults were %v", res.Scans, res.Faults)
+		}
+	}
+}
