@@ -45,6 +45,6 @@
 //   - publisher.mu is held while taking the locks of the transport's Send, so that frames keep their order.
 //   - Seats.mu in input is held while taking Loop.mu.
 //   - ahead.mu in input is held while taking session.mu, and the lock of the budget.
-//   - RunningScripts.large in statemachine, for a script that has allocated 4 MiB, is held while taking the locks of reads
+//   - RunningScripts.largeRead in statemachine, for a script that has allocated 4 MiB, is held while taking the locks of reads
 //     in the store.
 package node

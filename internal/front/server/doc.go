@@ -30,7 +30,7 @@
 //
 // # Transactions
 //
-// After MULTI the session queues the commands. EXEC sends them to their tablet, or to the coordinator, as one command (command.Transaction), which is
+// After MULTI the session queues the commands. EXEC sends them to their tablet, or to the coordinator, as one command (eval.Transaction), which is
 // part of a run like any other. Commands that the session executes itself, such as PING, follow after the
 // commit, in the places that they have in the reply. They have no effect if a watched key has changed.
 //
