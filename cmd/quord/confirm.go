@@ -30,7 +30,7 @@ func (a *app) addYesFlags(root *cobra.Command) {
 	for _, s := range irreversible {
 		cmd, _, _ := root.Find(strings.Fields(s.verb)) // a test finds a wrong verb
 		if cmd.Flags().Lookup("yes") == nil {
-			cmd.Flags().BoolVar(&a.yes, "yes", false, "do not ask before a step that cannot be undone; a script is never asked")
+			cmd.Flags().BoolVar(&a.yes, "yes", false, "do not ask before a step that cannot be undone; most scripts are not asked anyway")
 		}
 	}
 }

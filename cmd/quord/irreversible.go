@@ -35,7 +35,7 @@ var (
 	discardStep = newStep("standby follow", "`--discard-writes`, if the cluster has keys", "the cluster gets the keys of the source, and loses all writes that the source lacks")
 	promoteStep = newStep("standby promote", "always", "the cluster gets no further changes of its source, and can follow again only by losing its own writes")
 	pruneStep   = newStep("backup", "`--keep`, if the place has that many backups", "older backups of this cluster are deleted, and their moments can no longer be restored")
-	strayStep   = newStep("backup", "into a new directory whose name has no slash", "the backup is taken, and the status counts it as the latest one")
+	strayStep   = newStep("backup", "into a new directory whose name has no slash", "the status counts this backup as the latest one, even if the name is a mistake")
 	hintsStep   = newStep("hints drop", "if there are rejected hints", "these acknowledged writes are lost; `quord hints export` saves them")
 	usersStep   = newStep("users load", "`--replace`, if the file lacks users", "these users are deleted with their passwords; `quord users dump` saves them")
 )

@@ -34,7 +34,7 @@ var groups = []group{
 	{"copies", "", copySystems, writeCopies},
 	{"archive", "", archiveSystems, writeArchive},
 	{"failover", "", failoverSystems, writeFailover},
-	{"distance", "distance.md", distanceSystems, writeDistance},
+	{"distance", "", distanceSystems, writeDistance},
 	{"changes", "", changeSystems, writeChanges},
 	{"hash", "", hashSystems, writeHash},
 	{"tls", "", tlsSystems, withTLS.write},
