@@ -33,7 +33,7 @@ func TestWhoWasRemovedVotesUntilItsSuccessorsKnow(t *testing.T) {
 		})
 		w.pass(time.Duration(w.rng.Int64N(int64(900 * time.Millisecond))))
 		for _, i := range []int{1, 3} {
-			if !w.nodes[i].group.Descriptor().Joint {
+			if w.nodes[i].group.Applied() >= end { // it may not even have applied the beginning
 				w.fatalf("node %d already knows of the end of the transition: the test checks nothing", i)
 			}
 		}
