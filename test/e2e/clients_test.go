@@ -165,7 +165,7 @@ func testGoRedis(t *testing.T, c *cluster.Cluster, protocol int) {
 		t.Errorf("INFO lacks expected fields:\n%s", info)
 	}
 	var keys []string
-	scan := conn.Scan(ctx, 0, k("other:*"), 3).Iterator()
+	scan := conn.Scan(ctx, 0, k("other:*"), 1000).Iterator() // it passes pipedKeys other keys
 	for scan.Next(ctx) {
 		keys = append(keys, scan.Val())
 	}
