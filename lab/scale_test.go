@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -9,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/sim"
 )
 
 func TestScale(t *testing.T) {
@@ -27,6 +29,14 @@ func TestScale(t *testing.T) {
 		a := app{out: &out, err: &out}
 		if code := a.run(append([]string{"scale"}, c.args...)); code != c.code || !strings.Contains(out.String(), c.says) {
 			t.Errorf("%q: exit %d with %q, want %d with %q", c.args, code, &out, c.code, c.says)
+		}
+		if c.code != exitDone {
+			continue
+		}
+		// A core is weighed by dropping it, so each further reference to it makes it weigh nothing.
+		var res sim.ScaleResult
+		if err := json.Unmarshal(out.Bytes(), &res); err != nil || res.MemoryBytes < 100_000 {
+			t.Errorf("a core has %d bytes (%v), want at least 100 kB", res.MemoryBytes, err)
 		}
 	}
 	if b, err := os.ReadFile(filepath.Join(dir, "nodes-idle.svg")); err != nil || !bytes.Contains(b, fmt.Append(nil, "statuses, format ", format.Newest)) {

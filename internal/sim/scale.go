@@ -276,7 +276,7 @@ func (r *scaleRun) memory() uint64 {
 	r.w.queue = eventQueue{}
 	running, with := r.w.Running(), r.Heap()
 	for _, m := range running {
-		m.proc.core = nil
+		m.proc.core, m.proc.driver = nil, nil
 	}
 	clear(r.w.watch.seen)
 	return (with - min(r.Heap(), with)) / uint64(len(r.w.Running()))
