@@ -223,21 +223,21 @@ func (s *Scanners) Check() (keys int) {
 		s.w.violate("only %d of %d keys could be written", s.stocked, stockSize)
 		return 0
 	}
-	s.checkScan()
 	s.workers.check()
 	s.workers.Stop()
+	s.checkScan()
 	return stockSize + s.scratch + 1 // waitedKey
 }
 
 // checkScan requires that a SCAN comes to its end, because the clients repeat a call that fails.
 func (s *Scanners) checkScan() {
-	ended, givenUp := false, false
-	s.w.scan(s.w.generator("the last SCAN"), stockDatabase, eval.ScanOptions{Count: stockSize}, func() bool { return givenUp }, func(found map[string]int) {
+	ended := false
+	s.w.scan(s.w.generator("the last SCAN"), stockDatabase, eval.ScanOptions{Count: stockSize}, func() bool { return false }, func(found map[string]int) {
 		ended = true
 		s.checkStock("SCAN", found)
 	})
 	s.w.Until(time.Minute, func() bool { return ended })
-	if givenUp = !ended; givenUp {
+	if !ended {
 		s.w.violate("SCAN does not end on the settled cluster")
 	}
 }

@@ -59,7 +59,7 @@ func (w *Walk[C]) openUpTo(n int) {
 func (w *Walk[C]) Idle(width int) []*Part[C] {
 	w.openUpTo(width)
 	for _, p := range w.open {
-		if p.due { // it had to wait for other tablets, which may have taken all its time
+		if p.due { // the last call led to no request, and other tablets may have used up the time since
 			p.deadline = 0
 		}
 		p.due = true
