@@ -13,7 +13,7 @@ var (
 	TagValues       = define(five, "FT.TAGVALS works.")
 	SearchPages     = define(five, "A search on several tablets that finds many documents reads only those that it returns.")
 	PopsAmongWrites = define(five, "BLPOP and its relatives share a log entry with the other writes of their pipeline while they find data.")
-	PlainStrings    = define(five, "The store's files mark the strings that have no expiry, so SET replaces such a string without reading it from the disk.")
+	PlainStrings    = define(five, "The store's files mark the strings of 1 to 64 kB that have no expiry, so a SET without conditions mostly replaces them without reading the disk.")
 	LeaderZones     = define(five, "`quord set leader-zones` keeps the leaders in some zones.")
 	KeptResults     = define(five, "A tablet stores the long reply of GETDEL, INCRBYFLOAT or a pop for a retry, even if the key has the same value. Before, a later change of the key made all writes of that log entry UNCERTAIN.")
 )
