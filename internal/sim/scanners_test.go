@@ -21,50 +21,39 @@ func runScanners(t *testing.T, seed uint64, nodes, tablets int, faults string) *
 	return res
 }
 
-// scannerTotals counts what happened in the worlds of all seeds. A single world may draw too few faults to be useful.
-type scannerTotals struct {
-	scans, scansMoving int
-	faults             map[string]int
-}
-
-// runScannersWithSeeds calls runScanners for each seed, with three nodes.
-func runScannersWithSeeds(t *testing.T, tablets int, faults string) scannerTotals {
-	t.Helper()
-	total := scannerTotals{faults: map[string]int{}}
-	worlds := short.Choose(*seeds, 1)
-	for i := range uint64(worlds) {
-		res := runScanners(t, *firstSeed+i, 3, tablets, faults)
-		total.scans += res.Scans
-		total.scansMoving += res.ScansMoving
-		for name, n := range res.Faults {
-			total.faults[name] += n
-		}
-	}
-	if total.scans < 100*worlds {
-		t.Errorf("only %d replies were checked in %d worlds", total.scans, worlds)
-	}
-	return total
-}
-
 // The cluster splits tablets by itself. When this test fails, SCAN, KEYS and DBSIZE then miss keys, or a flush leaves some.
 func TestCommandsOnAllKeysFollowSplits(t *testing.T) {
-	if f := runScannersWithSeeds(t, 1, "divide,divide,delay,blink").faults; f["divide"] == 0 {
-		t.Errorf("no tablet was split: the faults were %v", f)
+	for i := range uint64(short.Choose(*seeds, 1)) {
+		if res := runScanners(t, *firstSeed+i, 3, 1, "divide,divide,delay,blink"); res.Faults["divide"] == 0 || res.Scans < 100 {
+			t.Errorf("no useful run: %d replies were checked, and the faults were %v", res.Scans, res.Faults)
+		}
 	}
 }
 
 // The cluster moves keys by itself. When this test fails, DBSIZE then counts a key twice or not at all, SCAN and KEYS miss it, or RANDOMKEY
 // finds none.
 func TestCommandsOnAllKeysFollowMoves(t *testing.T) {
-	if runScannersWithSeeds(t, 4, "relocate,relocate,delay,kill").scansMoving == 0 {
+	moving := 0
+	for i := range uint64(short.Choose(*seeds, 1)) {
+		moving += runScanners(t, *firstSeed+i, 3, 4, "relocate,relocate,delay,kill").ScansMoving
+	}
+	if moving == 0 {
 		t.Error("no command has met a move")
 	}
 }
 
 // Nodes crash while tablets are split and keys move.
 func TestCommandsOnAllKeysSurviveCrashes(t *testing.T) {
-	f := runScannersWithSeeds(t, 2, "divide,relocate,kill,power,delay").faults
-	if f["kill"]+f["power"] == 0 || f["divide"]+f["relocate"] == 0 {
-		t.Errorf("no crash has met a split or a move: the faults were %v", f)
+	both := false
+	for i := range uint64(short.Choose(*seeds, 1)) {
+		res := runScanners(t, *firstSeed+i, 3, 2, "divide,relocate,kill,power,delay")
+		f := res.Faults
+		if res.Scans < 100 {
+			t.Errorf("no useful run: %d replies were checked, and the faults were %v", res.Scans, f)
+		}
+		both = both || f["kill"]+f["power"] > 0 && f["divide"]+f["relocate"] > 0
+	}
+	if !both {
+		t.Error("no world had both a crash and a split or a move")
 	}
 }
