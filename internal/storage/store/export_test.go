@@ -10,6 +10,9 @@ import (
 // Checkpoint takes a checkpoint immediately.
 func (s *Store) Checkpoint() error { return s.checkpointNow() }
 
+// HoldCompactions keeps a new store from compacting.
+func (s *Store) HoldCompactions() { s.compactions.hold() }
+
 // ShortRuns makes runs of two pairs and more.
 func (s *Store) ShortRuns() {
 	s.applyMu.Lock()

@@ -2,6 +2,7 @@ package store_test
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"strings"
 	"sync"
@@ -60,6 +61,61 @@ func TestHangingSyncBlocksNothingElse(t *testing.T) {
 	}
 	if m, err := s.Metrics(); err != nil || m.JournalWrittenBytes < 4<<20 {
 		t.Errorf("the journal has written %d bytes, %v", m.JournalWrittenBytes, err)
+	}
+}
+
+// beforeCompaction is a file system that calls a function before a compaction creates a file.
+type beforeCompaction struct {
+	vfs.FS
+	fn func()
+}
+
+func (fs beforeCompaction) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	if category == "pebble-compaction" {
+		fs.fn()
+	}
+	return fs.FS.Create(name, category)
+}
+
+// A node that has ended with compactions due serves at once, and catches up on them meanwhile. One of them may copy gigabytes.
+func TestOpenWaitsForNoCompaction(t *testing.T) {
+	disk := vfs.NewMem()
+	s, err := store.Open(store.Config{Dir: "data", FS: disk})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.HoldCompactions()
+	for range 10 {
+		err = errors.Join(err, put(s, "key"), s.Checkpoint())
+	}
+	if err := errors.Join(err, s.Close()); err != nil {
+		t.Fatal(err)
+	}
+
+	hanging, resume := context.WithTimeout(t.Context(), time.Minute)
+	defer resume()
+	began := make(chan struct{})
+	s, err = store.Open(store.Config{Dir: "data", FS: beforeCompaction{disk, sync.OnceFunc(func() {
+		close(began)
+		<-hanging.Done()
+	})}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if hanging.Err() != nil {
+		t.Error("Open has waited for a compaction")
+	}
+	select {
+	case <-began:
+	case <-time.After(time.Minute):
+		t.Error("no compaction begins without further writes")
+	}
+	if _, err := s.Get([]byte("key")); err != nil {
+		t.Error(err)
+	}
+	resume()
+	if err := s.Close(); err != nil {
+		t.Error(err)
 	}
 }
 

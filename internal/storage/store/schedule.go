@@ -32,6 +32,7 @@ type scheduler struct {
 	granting bool        // a goroutine is calling db to start compactions; only one may
 	idle     *sync.Cond  // signalled when granting becomes false; uses mu
 	timer    *time.Timer // set while a retry is planned
+	held     bool        // see hold
 	closed   bool
 	yielded  time.Time // the last call of yield
 }
@@ -42,6 +43,21 @@ func newScheduler() *scheduler {
 	s := &scheduler{}
 	s.idle = sync.NewCond(&s.mu)
 	return s
+}
+
+// hold postpones all compactions until release. None may have been asked for yet.
+func (s *scheduler) hold() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.held = true
+}
+
+// release starts the compactions that hold has postponed.
+func (s *scheduler) release() {
+	s.mu.Lock()
+	s.held = false
+	s.mu.Unlock()
+	s.grant()
 }
 
 // Register implements pebble.CompactionScheduler.
@@ -64,7 +80,7 @@ func (s *scheduler) Unregister() {
 func (s *scheduler) TrySchedule() (bool, pebble.CompactionGrantHandle) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.closed {
+	if s.closed || s.held {
 		return false, nil
 	}
 	if s.db.GetAllowedWithoutPermission() > s.running {
