@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"runtime"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/bloom"
@@ -147,7 +148,7 @@ func (c *Config) pebbleOptions(s *Store) *pebble.Options {
 		CompactionConcurrencyRange:  func() (int, int) { return 1, s.space.room.compactions(c.Compactions) },
 	}
 	o.Experimental.ShortAttributeExtractor = s.attribute
-	s.compactions = newScheduler()
+	s.compactions = newScheduler(runtime.GOMAXPROCS(0))
 	o.Experimental.CompactionScheduler = s.compactions
 	o.TargetFileSizes[0] = max(minTableBytes, c.CheckpointBytes/tablesPerCheckpoint) // it doubles with each level
 	s.space.room.fitLevels(o)

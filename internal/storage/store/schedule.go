@@ -19,13 +19,18 @@ const (
 	maxYield   = 100 * time.Millisecond
 )
 
+// crowdedPause follows each step of a compaction while compactions occupy all processors. Go would otherwise poll the network only every
+// 10 ms, and a request would wait that long several times. runtime.Gosched does not make it poll.
+const crowdedPause = time.Millisecond
+
 // Yield makes compactions leave most of their time to other work, for some seconds. They do not if they have fallen behind.
 func (s *Store) Yield() { s.compactions.yield() }
 
 // scheduler decides when compactions run: as many at a time as the database allows without permission. It works like
 // Pebble's own scheduler, but without a ticker that wakes an idle process ten times a second.
 type scheduler struct {
-	db pebble.DBForCompaction // set once, before any other call
+	db         pebble.DBForCompaction // set once, before any other call
+	processors int
 
 	mu       sync.Mutex
 	running  int         // number of running compactions; guarded by mu, like all fields below
@@ -39,8 +44,8 @@ type scheduler struct {
 
 var _ pebble.CompactionScheduler = (*scheduler)(nil)
 
-func newScheduler() *scheduler {
-	s := &scheduler{}
+func newScheduler(processors int) *scheduler {
+	s := &scheduler{processors: processors}
 	s.idle = sync.NewCond(&s.mu)
 	return s
 }
@@ -145,11 +150,19 @@ func (s *scheduler) yield() {
 	s.yielded = time.Now()
 }
 
-// yields reports whether compactions pause. Pebble allows more than one at a time when they are behind.
-func (s *scheduler) yields() bool {
+// pause returns how long a compaction pauses after a step. Pebble allows more than one at a time when they are behind.
+func (s *scheduler) pause(step time.Duration) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return !s.closed && time.Since(s.yielded) < yieldFor && s.db.GetAllowedWithoutPermission() <= 1
+	switch {
+	case s.closed:
+		return 0
+	case time.Since(s.yielded) < yieldFor && s.db.GetAllowedWithoutPermission() <= 1:
+		return min(yieldShare*step, maxYield)
+	case s.running >= s.processors:
+		return crowdedPause
+	}
+	return 0
 }
 
 // grant is the permission to run one compaction.
@@ -170,9 +183,7 @@ func (g *grant) CumulativeStats(pebble.CompactionGrantHandleStats) {
 	if took < yieldStep {
 		return
 	}
-	if g.s.yields() {
-		time.Sleep(min(yieldShare*took, maxYield))
-	}
+	time.Sleep(g.s.pause(took))
 	g.resumed = time.Now()
 }
 

@@ -56,7 +56,7 @@ func (b *backlog) seen() (begun []pebble.CompactionGrantHandle, asked int) {
 func TestCompactionsThatWaitAreBegun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := &backlog{allowed: 1}
-		s := newScheduler()
+		s := newScheduler(2)
 		s.Register(2, db)
 		ok, first := s.TrySchedule()
 		if !ok {
@@ -92,9 +92,10 @@ func TestCompactionsThatWaitAreBegun(t *testing.T) {
 	})
 }
 
-func TestCompactionsYieldUnlessTheyAreBehind(t *testing.T) {
+// Compactions pause after Yield unless they are behind, and briefly if they occupy all processors. Otherwise requests wait for them.
+func TestCompactionsLeaveTimeForRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		db, s := &backlog{allowed: 1}, newScheduler()
+		db, s := &backlog{allowed: 1}, newScheduler(2)
 		s.Register(2, db)
 		_, compaction := s.TrySchedule()
 		compaction.Started()
@@ -114,6 +115,11 @@ func TestCompactionsYieldUnlessTheyAreBehind(t *testing.T) {
 		work("on a slow disk", time.Second, maxYield)
 		db.set(2, 0)
 		work("with a backlog", time.Millisecond, 0)
+		_, second := s.TrySchedule()
+		work("with a compaction on each processor", time.Millisecond, crowdedPause)
+		work("with both on a slow disk", time.Second, crowdedPause)
+		second.Done()
+		work("with a free processor", time.Millisecond, 0)
 		db.set(1, 0)
 		work("long after the last call", yieldFor, 0)
 		s.yield()
