@@ -1,22 +1,27 @@
 package sim
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/quorddb/quord/internal/base/short"
 )
 
 // runScanners runs a world with clients of the commands on many tablets, and reports its violations.
+// It takes another seed if the plan lacks the first of the faults.
 func runScanners(t *testing.T, seed uint64, nodes, tablets int, faults string) *Result {
 	t.Helper()
 	opts := Options{
 		Config: Config{Seed: seed, Tablets: tablets, Quiet: true}, Nodes: nodes, Clients: 1, Scanners: 4,
 		Mix: newMix(t, faults), Length: short.Choose(40*sec, 20*sec),
 	}
+	for !slices.ContainsFunc(Draw(opts), func(f Fault) bool { return f.Kind == opts.Mix.Kinds[0] }) {
+		opts.Seed += 1 << 32
+	}
 	res := newRun(t, opts)
 	for _, v := range res.Violations {
 		t.Errorf("a command on many tablets goes wrong: %v\nsee it with: quordsim world --seed %d --nodes %d --tablets %d --minutes %v --faults %s --clients 1 --transactions 0 --scanners 4",
-			v, seed, nodes, tablets, opts.Length.Minutes(), faults)
+			v, opts.Seed, nodes, tablets, opts.Length.Minutes(), faults)
 	}
 	return res
 }
