@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/core"
@@ -129,7 +130,7 @@ func TestAFamilyOutgrowsItsTablet(t *testing.T) {
 
 // Nor is its tablet split if the family grows while the keys are counted.
 func TestAGrowingFamilyIsNotSplit(t *testing.T) {
-	for seed := range uint64(4) {
+	for seed := range uint64(short.Choose(4, 1)) {
 		w := newQueueWorld(t, 9630+seed, 2, core.Growth{MaxBytes: 64 << 10})
 		w.work(30*time.Second, w.learned)
 		value, i := strings.Repeat("x", 8<<10), 0

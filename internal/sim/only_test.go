@@ -4,11 +4,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/quorddb/quord/internal/base/short"
 )
 
 // A reported failure can be repeated: the indexes of the few remaining faults, and the shortened run, lead to the same
 // violation after the same steps.
 func TestWhatIsLeftIsSeenAgain(t *testing.T) {
+	short.Skip(t, short.Size)
 	own := kinds
 	t.Cleanup(func() { kinds = own })
 	kinds = slices.Concat(kinds, []kind{{name: "betray", most: sec, weight: 1, do: func(r *run, f Fault) {

@@ -33,7 +33,11 @@ var pagePath = regexp.MustCompile(`\b(doc/[\w-]+\.md)(?:#([\w-]+))?`)
 func TestSourceNamesPagesThatExist(t *testing.T) {
 	pages := documents(t)
 	check := func(name string) {
-		for _, p := range pagePath.FindAllStringSubmatch(readText(t, name), -1) {
+		source := readText(t, name)
+		if !strings.Contains(source, ".md") { // the pattern would take seconds for all files
+			return
+		}
+		for _, p := range pagePath.FindAllStringSubmatch(source, -1) {
 			text, ok := pages[p[1]]
 			if !ok || p[2] != "" && !slices.Contains(anchors(text), p[2]) {
 				t.Errorf("%s names %s, which does not exist", name, p[0])

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/ring"
 )
@@ -44,7 +45,7 @@ func changes(before, now *Map) (copies int) {
 // With few tablets no node has more than its share, rounded up, and a join or a split moves little more than it must. Run
 // with -v to see the figures.
 func TestFewTablets(t *testing.T) {
-	for _, size := range []int{3, 4, 5, 6, 8, 12, 20} {
+	for _, size := range short.First(5, []int{3, 4, 5, 6, 8, 12, 20}) {
 		var joined, fair, split, splits float64
 		worst := 0.0
 		for seed := range uint64(3) {
@@ -82,7 +83,7 @@ func checkBounds(t *testing.T, m *Map) {
 
 // The bounds hold for all weights, zones and tablets.
 func TestBounds(t *testing.T) {
-	for seed := range uint64(40) {
+	for seed := range uint64(short.Choose(40, 8)) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		weights := make([]float64, 3+random.IntN(8))
 		zones, zone := 1+random.IntN(5), map[ident.NodeID]string{}

@@ -8,6 +8,7 @@ import (
 	"unsafe"
 
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/short"
 )
 
 // churn is a seeded world in which machines join, die, leave and return within Zave's operating assumption, while
@@ -229,7 +230,7 @@ func TestInvariantUnderChurn(t *testing.T) {
 		{4, 10, 1, 14, 80},
 		{8, 4, 10, 5, 25},
 	} {
-		for seed := range uint64(3) {
+		for seed := range uint64(short.Choose(3, 1)) {
 			t.Run(fmt.Sprintf("r=%d/tokens=%d/seed=%d", c.r, c.tokens, seed), func(t *testing.T) {
 				cfg := LAN()
 				cfg.Successors, cfg.MaxSuccessors = c.r, 4*c.r

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/short"
 )
 
 var merges = flag.Uint64("merges", 1, "how many seeds of each kind of merging rings are told")
@@ -166,9 +167,9 @@ func rounds(tokens int) time.Duration { return time.Duration(20 + tokens/mergeWi
 // must be one ring again, soon and at a bounded cost, and Zave's invariant must hold in it. Otherwise lookups would
 // lead clients to nodes that never held their keys.
 func TestRingsMerge(t *testing.T) {
-	for _, c := range []struct{ r, machines, tokens, sides int }{
+	for _, c := range short.First(3, []struct{ r, machines, tokens, sides int }{
 		{2, 9, 4, 2}, {2, 10, 3, 3}, {3, 12, 2, 2}, {4, 6, 17, 2}, {2, 12, 1, 2},
-	} {
+	}) {
 		for seed := range uint64(*merges) {
 			t.Run(fmt.Sprintf("r=%d/tokens=%d/sides=%d/seed=%d", c.r, c.tokens, c.sides, seed), func(t *testing.T) {
 				p := newParted(t, seed, c.r, c.machines, c.tokens)

@@ -5,12 +5,14 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/short"
 )
 
 // A live node leaves its positions and takes over those of a dead node. Other nodes still know its old tokens from
 // fingers and successor lists. They must not direct its searches for the new positions to the node itself, or each
 // token would wait for a lookup timeout, and the ring for most of a minute.
 func TestANodeTakesOtherPlaces(t *testing.T) {
+	short.Skip(t, short.Size)
 	w := newWorld(t, Local(), 0)
 	places := func() (ids []ID) {
 		for range 64 {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/command/memview"
 	"github.com/quorddb/quord/internal/redis/longstring"
@@ -55,7 +56,8 @@ func TestPiecesChangeNoReply(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	whole, pieces := &memview.View{Rules: format.Oldest}, &memview.View{Rules: format.Oldest}
 	withPieces := 0
-	for i := range 6000 {
+	commands := short.Choose(6000, 1500)
+	for i := range commands {
 		if i == 100 {
 			pieces.Rules = format.Number(2) // with long strings of format 1
 		}
@@ -80,7 +82,7 @@ func TestPiecesChangeNoReply(t *testing.T) {
 			return true
 		})
 	}
-	if withPieces < 6000 {
+	if withPieces < commands {
 		t.Errorf("only %d strings had pieces", withPieces)
 	}
 }

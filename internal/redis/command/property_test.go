@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/gen"
@@ -237,6 +238,7 @@ func TestScanIsBounded(t *testing.T) {
 
 // Costly patterns and long values also end a call early, because the tablet's node does nothing else meanwhile.
 func TestScanIsDoneInPieces(t *testing.T) {
+	short.Skip(t, short.Size)
 	keys, values := &memview.View{}, &memview.View{}
 	for i := range 1000 {
 		keys.Put(strconv.AppendInt(bytes.Repeat([]byte("a"), 1000), int64(i), 10), record.Record{Kind: record.String})

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/redis/jsondoc"
 	"github.com/quorddb/quord/internal/redis/jsontext"
 )
@@ -182,7 +183,7 @@ func (k *key) checkPieces(t *testing.T) {
 }
 
 func TestChangesAgreeWithAModel(t *testing.T) {
-	for seed := range uint64(12) {
+	for seed := range uint64(short.Choose(12, 2)) {
 		g := &generator{Rand: rand.New(rand.NewPCG(seed, 1))}
 		root := &node{text: []string{"[]", "{}"}[seed%2]}
 		k := newKey(root.text)

@@ -3,6 +3,8 @@ package types_test
 import (
 	"fmt"
 	"testing"
+
+	"github.com/quorddb/quord/internal/base/short"
 )
 
 // The coordinator evaluates a script with keys in two tablets on the parts of the values that it has fetched. It stores all changes or none.
@@ -32,6 +34,7 @@ func TestLaterCommandsAcrossTablets(t *testing.T) {
 
 // An export of a filter that no payload could hold has its items and its expiry.
 func TestExportOfAHugeFilter(t *testing.T) {
+	short.Skip(t, short.Size)
 	from, source := newTestNode(t)
 	to, target := newTestNode(t)
 	from.say("BF.RESERVE f 0.1 80000000", "BF.MADD f a b", "PEXPIREAT f 99999999999999")

@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/codec"
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/gen"
@@ -73,7 +74,7 @@ type release struct {
 
 // eachRelease runs a subtest with the recording of each release.
 func eachRelease(t *testing.T, test func(*testing.T, release, *recording)) {
-	for _, of := range releases {
+	for _, of := range short.Choose(releases, releases[len(releases)-1:]) {
 		t.Run(fmt.Sprint("format ", of.format), func(t *testing.T) {
 			r, err := loadRecording(of.format)
 			if err != nil {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/redis/hint"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -91,7 +92,8 @@ func TestAFlippedBitCostsNoHint(t *testing.T) {
 	d := realDisk{newNode(t), t.TempDir(), "n"}
 	d.fill(1, inTable, 0, later)
 	_, table := d.largestTable()
-	for back := 1; back <= len(table)+len(table)/40; back += min(back/2+1, len(table)/40) { // footer, properties and index are short
+	stride := len(table) / short.Choose(40, 4)
+	for back := 1; back <= len(table)+stride; back += min(short.Choose(back/2, 4*back)+1, stride) { // footer, properties and index are short
 		at := max(len(table)-back, 0)
 		if h, _, corruptions := d.load(at); h.Stats().Own != inTable+later || h.Stats().Damaged != 0 || corruptions != 1 {
 			t.Errorf("a bit at %d of %d: %d reports, %+v", at, len(table), corruptions, h.Stats())
@@ -115,6 +117,7 @@ func TestADamagedBlockCostsOnlyItsHints(t *testing.T) {
 
 // A block that reaches past the last key of a hint covers all later positions. The intact hints there are found, however far they are.
 func TestHintsFarBehindADamagedBlockAreFound(t *testing.T) {
+	short.Skip(t, short.Size)
 	const inTable, later = 8000, 10
 	d := realDisk{newNode(t), t.TempDir(), ""}
 	d.fill(2*maxMisses, inTable, 3*maxMisses, later)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -148,7 +149,7 @@ func TestWritesThatWaitForAFailedOne(t *testing.T) {
 // With a coordinator, every reply equals that of a single tablet, and the writes take effect in the promised order. Splits,
 // partial replies, lost scripts and a shortage of memory do not change that.
 func TestSeveralTabletsActAsOne(t *testing.T) {
-	for seed := range uint64(390) {
+	for seed := range uint64(short.Choose(390, 90)) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		whole, c := newCluster(1), newCluster(1<<r.IntN(5))
 		c.chance, c.rules = r, Rules{Coordinator: true, Divide: r.IntN(4) == 0, Ordered: r.IntN(4) == 0, OneLook: seed%3 > 0}

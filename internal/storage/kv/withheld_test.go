@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/quorddb/quord/internal/base/short"
 )
 
 func headOf(group uint32) []byte { return fmt.Appendf(nil, "head%06d", group) }
@@ -48,6 +50,7 @@ func TestAWriteTakesTheNotesOfItsHeads(t *testing.T) {
 
 // Each snapshot deletes ranges, and a new node gets one for each tablet. A visit to every head for each range would not end in time.
 func TestManyRangesBesideManyHeads(t *testing.T) {
+	short.Skip(t, short.Size)
 	const groups = 500_000
 	var h Withheld[uint32]
 	for group := range uint32(groups) {

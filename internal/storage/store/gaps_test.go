@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
@@ -61,7 +62,7 @@ func TestPagesOfASnapshotPassLaterKeysOnce(t *testing.T) {
 }
 
 func TestPagesOfASnapshotInAnyOrder(t *testing.T) {
-	for seed := range uint64(30) {
+	for seed := range uint64(short.Choose(30, 10)) {
 		s, write := openForDeletions(t)
 		chance, model := rand.New(rand.NewPCG(seed, 1)), map[string]bool{}
 		key := func() string { return fmt.Sprintf("k%06d", chance.IntN(300)) }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/memview"
@@ -236,6 +237,7 @@ func TestItemsHaveTheBitsOfRedis(t *testing.T) {
 
 // Each item probes every layer. A command with too many for its filter fails, and changes nothing.
 func TestProbesAreBounded(t *testing.T) {
+	short.Skip(t, short.Size)
 	v := &memview.View{}
 	do(t, v, "bf.reserve f 0.01 1 expansion 1")
 	do(t, v, "bf.madd f", items("old", 1000)...)

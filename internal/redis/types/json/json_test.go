@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/memview"
 	"github.com/quorddb/quord/internal/redis/eval"
@@ -170,6 +171,7 @@ func TestTheLargestDocumentCanBeRestored(t *testing.T) {
 }
 
 func TestACommandBeyondABoundHasNoEffect(t *testing.T) {
+	short.Skip(t, short.Size)
 	v := &memview.View{}
 	document := `{"deep":` + strings.Repeat("[", 127) + strings.Repeat("]", 127) + `,"many":[` + strings.Repeat("0,", 1099) + `0]}`
 	innermost, long := "$.deep"+strings.Repeat("[0]", 126), `"`+strings.Repeat("x", 1<<20)+`"`
