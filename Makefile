@@ -47,7 +47,11 @@ GOTEST = go test -vet=off -toolexec 'env GOGC=off GOMEMLIMIT=1GiB' $(JSON)
 
 # These stages work without cgo, as a release does. So they share the packages that `make run` or one of them has compiled.
 # With cgo, Pebble takes its memory from malloc. The race detector and `make soak` test that.
-short lint unit purego differential e2e examples: export CGO_ENABLED = 0
+# The compiler also saves time without data for debuggers, and without inlining in the tests' Redis client and the code that uses it.
+NOT_INLINED := github.com/redis/go-redis/... github.com/quorddb/quord/test/...
+QUICK_BUILDS := run stages short lint unit purego differential e2e examples
+$(QUICK_BUILDS): export CGO_ENABLED = 0
+$(QUICK_BUILDS): export GOFLAGS += -gcflags=all=-dwarf=false $(foreach p,$(NOT_INLINED),'-gcflags=$p=-dwarf=false -l')
 
 .PHONY: help
 help: ## lists what can be done
@@ -79,30 +83,30 @@ busybox: ## gets the shell for the image VERSION-redis of `make dist`, from Debi
 
 .PHONY: run
 run: ## builds bin/quord quickly, and starts a ring of three on loopback (more: make run ARGS='--nodes 5')
-	CGO_ENABLED=0 go build -ldflags '$(LDFLAGS)' -o bin/ ./cmd/quord
+	go build -ldflags '$(LDFLAGS)' -o bin/ ./cmd/quord
 	@exec bin/quord dev $(ARGS)
 
 .PHONY: test
-test: stages ## all tests in their short form, and three real nodes of which one is killed; needs only Go
+test: stages ## the tests of the product in their short form, and three real nodes of which one is killed; needs only Go
 	@bin/tools/stages -brief short
 
 # The cache of go test does not know the sources of the binaries that the other modules build: hence -count 1.
 SHORT = $(GOTEST) -short -timeout 1h
 
-# `make check` runs the tests of these packages. Only they need gRPC, etcd, more Redis clients, and the libraries for packages and for types.
-NOT_SHORT := /(test/(centrifuge|e2e|peers)|tools/(dist|typecheck))$$
+# Of the other modules, `make test` has only these packages. The short tests of the others take much longer to compile
+# than to run, so they are left to `make check`.
+ALSO_SHORT := ./test/smoke ./test/policy ./test/mutants ./lab/...
 
 # With -trimpath, the build cache tells a main module from the same code as a dependency. In a workspace all modules are main ones, so
-# Quord is not compiled a second time for test, examples and lab.
+# Quord is not compiled a second time for test and lab.
 bin/short.work: go.mod
-	@mkdir -p bin && rm -f $@ && GOWORK='$(CURDIR)/$@' go work init . test examples lab
+	@mkdir -p bin && rm -f $@ && GOWORK='$(CURDIR)/$@' go work init . test lab
 
+# The heaps of the short tests are small, so they collect their garbage less often.
 .PHONY: short
 short: bin/short.work
-	@failed=0; $(SHORT) ./... || failed=1; \
-	(export GOWORK='$(CURDIR)/$<' && \
-		$(SHORT) -count 1 $$(go list -find ./test/... ./examples/... ./lab/... | grep -vE '$(NOT_SHORT)')) || failed=1; \
-	(cd tools && $(SHORT) -count 1 $$(go list -find ./... | grep -vE '$(NOT_SHORT)')) || failed=1; \
+	@failed=0; GOGC=400 $(SHORT) ./... || failed=1; \
+	GOWORK='$(CURDIR)/$<' $(SHORT) -count 1 $(ALSO_SHORT) || failed=1; \
 	exit $$failed
 
 .PHONY: check
