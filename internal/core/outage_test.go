@@ -44,6 +44,22 @@ func TestTheStatusTellsWhatClientsGet(t *testing.T) {
 	}
 }
 
+// The comparison must reach every tablet, although a world keeps all keys with some first letter in one of them.
+func TestTheStatusIsComparedBesideAKeptPrefix(t *testing.T) {
+	w := newCluster(t, sim.Config{Seed: 1, Tablets: 8, Replicas: 1}, 3)
+	w.beginMove(w.nodes[0], registry.BeginMove{Together: []slot.Keyspace{{Prefix: "s"}}})
+	w.until(time.Minute, "the end of the move", func() bool {
+		l := w.nodes[0].Core().Slots().Layout()
+		return l.Number() > 0 && !l.IsMoving()
+	})
+	w.run(5 * time.Second)
+	w.nodes[2].Kill()
+	w.run(5 * time.Second)
+	if why := w.MisleadingStatus(); why != "" {
+		t.Error(why)
+	}
+}
+
 // Writes with W 3 fail while one of three replicas restarts, and the operator must learn of that before. But an upgrade must be able to
 // go on, so /expendable refuses only if waiting helps.
 func TestExpendableNamesTheKeyspacesThatWouldFail(t *testing.T) {

@@ -46,7 +46,7 @@ func (w *World) MisleadingStatus() string {
 	for i, m := range nodes {
 		slots := m.Core().Slots()
 		for n := 0; len(calls[i]) < slots.Len(); n++ {
-			key := "status:" + strconv.Itoa(n)
+			key := strconv.Itoa(n) + ":status" // a prefix that is kept together would put it into another tablet, and none begins with a digit
 			if t := int(slots.Tablet(slot.Of([]byte(key)))); calls[i][t] == nil {
 				calls[i][t] = m.setInOwnSlot(key)
 			}
