@@ -50,7 +50,7 @@ func newScheduler(processors int) *scheduler {
 	return s
 }
 
-// hold postpones all compactions until release. None may have been asked for yet.
+// hold postpones all compactions until release. It must precede the first call of TrySchedule.
 func (s *scheduler) hold() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
