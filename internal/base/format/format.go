@@ -25,11 +25,12 @@ const (
 	three Number = 3
 	four  Number = 4
 	five  Number = 5
+	six   Number = 6
 
 	// Oldest is the oldest format that this version can serve.
 	Oldest Number = 1
 	// Newest is the newest format that this version knows, and that of a new cluster.
-	Newest = five
+	Newest = six
 )
 
 // A Rule is one difference between two formats. rules.go has all of them.

@@ -3,6 +3,18 @@ package format
 // The table of rules has one row for each difference between two formats. Code that a row guards keeps the behaviour of the
 // older formats exactly, with its faults. The sentences are the list in doc/formats.md.
 
+// The rules of format 6.
+var (
+	DividedBatches     = define(six, "The tablets evaluate their own shares of MULTI, MSET, DEL and pipelines, so the coordinator fetches no data for them.")
+	UnorderedPipelines = define(six, "`quord set pipelines unordered` keeps the order of a pipeline's writes only within a slot.")
+	NodeReads          = define(six, "MGET, EXISTS and TOUCH on several tablets send one request to each node.")
+	NearestBounds      = define(six, "The tablets of one node share the work of a KNN search.")
+	FullDisks          = define(six, "A member whose disk fills up gives replicas to members with room, and its weight can be changed while it runs.")
+	CountedReceivers   = define(six, "PUBLISH in a script counts the receivers of a channel that is among its keys, arguments or literals.")
+	RepeatedMessages   = define(six, "A new leader sends the last messages of scripts and transactions again, and each node drops those that it has seen.")
+	WaitingConsumers   = define(six, "XINFO CONSUMERS shows a consumer that waits in XREADGROUP as Redis does.")
+)
+
 // The rules of format 5.
 var (
 	OrderedMessages = define(five, "Scripts and transactions that write a common key publish their messages in the order of their commits.")
