@@ -20,8 +20,9 @@ const (
 	Format2 = "c1f0669a"
 	Format3 = "934b3168"
 	Format4 = "a4f2ccf9"
+	Format5 = "a21e93cd"
 
-	LastRelease = Format4
+	LastRelease = Format5
 )
 
 // Release returns the path of the quord binary of an earlier commit. It builds the binary from the history of the

@@ -25,11 +25,12 @@ var (
 	release2 = release{2, cluster.Format2}
 	release3 = release{3, cluster.Format3}
 	release4 = release{4, cluster.Format4}
+	release5 = release{5, cluster.Format5}
 )
 
 // eachRelease runs a subtest for each release.
 func eachRelease(t *testing.T, test func(*testing.T, release)) {
-	for _, r := range []release{release1, release2, release3, release4} {
+	for _, r := range []release{release1, release2, release3, release4, release5} {
 		t.Run(fmt.Sprint("format ", r.format), func(t *testing.T) { test(t, r) })
 	}
 }
@@ -39,7 +40,7 @@ const newest = int(format.Newest)
 
 // archive holds the directories of three nodes. They were killed with entries in their logs that none of them had applied, and with
 // keys that had two seconds left. From format 2 on they also have locks and hints that wait, from format 3 on a move of keys
-// under way, and from format 4 on blob files, remembered deletions and indexes.
+// under way, from format 4 on blob files, remembered deletions and indexes, and from format 5 on marks of plain strings.
 func (r release) archive() string { return fmt.Sprintf("testdata/format%d.tar.zst", r.format) }
 
 // listing has the lines of everything, as the release serves it from the archive.
@@ -157,6 +158,9 @@ func (of release) everything(t *testing.T, c *cluster.Cluster, n *cluster.Node) 
 	}
 	if of.format >= 4 {
 		lines = append(lines, gainsOfFormat4(t, n)...)
+	}
+	if of.format >= 5 {
+		lines = append(lines, gainsOfFormat5(t, c, n)...)
 	}
 	return append(lines, fmt.Sprint("setting ", got(r, r.c.ConfigGet(r.ctx, "maxmemory-policy"))))
 }

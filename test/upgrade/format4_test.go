@@ -86,20 +86,33 @@ func TestAKeptLogOfFormat4IsUsed(t *testing.T) {
 }
 
 // standaloneArchive holds the directory of a `quord redis-server` that has imported dump.rdb, has changed its keys, and was killed.
+func (r release) standaloneArchive() string {
+	return fmt.Sprintf("testdata/format%d.redis-server.tar.zst", r.format)
+}
+
 // standaloneListing has its contents.
-const standaloneArchive, standaloneListing = "testdata/format4.redis-server.tar.zst", "testdata/format4.redis-server.txt"
+func (r release) standaloneListing() string {
+	return fmt.Sprintf("testdata/format%d.redis-server.txt", r.format)
+}
 
 // A user who changes the version of `quord redis-server` finds the latest data, and not that of the dump.rdb beside it.
 func TestADirectoryOfRedisServerServesAllData(t *testing.T) {
 	t.Parallel()
+	for _, r := range []release{release4, release5} {
+		t.Run(fmt.Sprint("format ", r.format), r.wantStandaloneServed)
+	}
+}
+
+func (r release) wantStandaloneServed(t *testing.T) {
+	t.Parallel()
 	c := prepare(t, cluster.Config{Nodes: 1})
-	unpack(t, c, standaloneArchive)
+	unpack(t, c, r.standaloneArchive())
 	today, err := cluster.Binary()
 	must(t, err)
 	n := c.Nodes[0]
 	for _, when := range []string{"after the start", "after writes and a kill"} {
 		s := startStandalone(t, today, n)
-		wantLines(t, when, contents(t, n, "*"), listed(t, standaloneListing))
+		wantLines(t, when, contents(t, n, "*"), listed(t, r.standaloneListing()))
 		rewrite(t, n)
 		must(t, s.Kill())
 	}

@@ -105,8 +105,12 @@ func TestRecordFormat4KeptLog(t *testing.T) {
 	pack(t, c, keptLogArchive)
 }
 
-func TestRecordFormat4RedisServer(t *testing.T) {
-	binary, err := cluster.Release(cluster.Format4)
+func TestRecordFormat4RedisServer(t *testing.T) { recordStandalone(t, release4) }
+
+func TestRecordFormat5RedisServer(t *testing.T) { recordStandalone(t, release5) }
+
+func recordStandalone(t *testing.T, r release) {
+	binary, err := cluster.Release(r.commit)
 	must(t, err)
 	c := prepare(t, cluster.Config{Nodes: 1})
 	n := c.Nodes[0]
@@ -132,6 +136,6 @@ func TestRecordFormat4RedisServer(t *testing.T) {
 	writer{t, n, 3}.newTypes("", 3)
 	lines := contents(t, n, "*")
 	must(t, s.Kill())
-	pack(t, c, standaloneArchive)
-	must(t, os.WriteFile(standaloneListing, []byte(strings.Join(lines, "\n")+"\n"), 0o644))
+	pack(t, c, r.standaloneArchive())
+	must(t, os.WriteFile(r.standaloneListing(), []byte(strings.Join(lines, "\n")+"\n"), 0o644))
 }

@@ -68,8 +68,14 @@ func TestRecordFormat3(t *testing.T) { record(t, release3) }
 
 func TestRecordFormat4(t *testing.T) { record(t, release4) }
 
+func TestRecordFormat5(t *testing.T) { record(t, release5) }
+
 func record(t *testing.T, r release) {
-	c := startRecording(t, cluster.Config{Tablets: 4, Release: r.commit, Flags: []string{"--memory", "64MiB"}})
+	flags := []string{"--memory", "64MiB"}
+	if r.format >= 5 {
+		flags = append(flags, "--zone", recordedZone)
+	}
+	c := startRecording(t, cluster.Config{Tablets: 4, Release: r.commit, Flags: flags})
 	n := c.Nodes[0]
 	quord(t, c, n, "keyspace", "set", "kept:", "--together")
 	quord(t, c, n, "keyspace", "set", "session:", "--read", "session", "--w", "2")
@@ -98,6 +104,9 @@ func record(t *testing.T, r release) {
 	}
 	if r.format >= 4 {
 		addGainsOfFormat4(writer{t, n, 0})
+	}
+	if r.format >= 5 {
+		addGainsOfFormat5(t, c)
 	}
 
 	// With this little memory, a long value causes a checkpoint. So Pebble has the data so far, and the journal the rest.

@@ -6,8 +6,10 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"testing"
 	"time"
 
@@ -69,6 +71,18 @@ func archiveCatchesUp(t *testing.T, c *cluster.Cluster) {
 		return s.Backups.Latest != nil && a != nil && a.TimeMillis > now && a.GapMillis == 0
 	})
 	must(t, err)
+}
+
+// awaitSameKeys waits until a standby has the standbyKeys of its source.
+func awaitSameKeys(t *testing.T, spare, source *cluster.Node) {
+	t.Helper()
+	want := contents(t, source, standbyKeys)
+	eventually(t, "following", func() error {
+		if got := contents(t, spare, standbyKeys); !slices.Equal(got, want) {
+			return fmt.Errorf("the standby has %q, want %q", got, want)
+		}
+		return nil
+	})
 }
 
 // run increments the counters until ctx ends. The clients must not retry.

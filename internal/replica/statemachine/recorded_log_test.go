@@ -65,6 +65,7 @@ var releases = []release{
 	{format: 2, lastKind: statemachine.RemoveStamps},
 	{format: 3, lastKind: statemachine.SetHistory},
 	{format: 4, lastKind: statemachine.SetHistory},
+	{format: 5, lastKind: statemachine.SetHistory},
 }
 
 type release struct {

@@ -92,6 +92,9 @@ func (r *recorder) slotOf(k txn.Key) uint16 { return k.Slot(r.tablets[0].state.L
 
 // withHistory lets the first of the two tablets carry the commands.
 func (r *recorder) withHistory(c txn.Changes, draft *statemachine.Draft) txn.Changes {
+	if r.tablets[0].state.History().ID == 0 {
+		return c
+	}
 	share := draft.Share()
 	share.Tablets = []uint32{upperTablet}
 	if r.at.id == upperTablet {
