@@ -24,7 +24,7 @@ func (v routerView) Replica(t uint32) router.Replica {
 		return router.Replica{}
 	}
 	leader, _ := g.Leader()
-	return router.Replica{Leading: g.Leading(), Leader: leader, Descriptor: g.Descriptor(), Locked: g.Locks() != nil || v.core.txn.participant.Concerns(g)}
+	return router.Replica{Leading: g.Leading(), Leader: leader, Descriptor: g.Descriptor(), Locks: g.Locks()}
 }
 
 func (v routerView) MustYield(t uint32, commands []request.Command) bool {

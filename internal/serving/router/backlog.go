@@ -40,6 +40,7 @@ type queuedWrite struct {
 	spent time.Duration // of the timeout, before the write came here; no progress gives that back
 	size  int           // of the encoded commands
 	alone bool          // must not be merged
+	way   way
 }
 
 // Enqueue is like Submit for a write of a client, which begins with a later call of Admit.
@@ -91,7 +92,8 @@ func (r *Router) Admit(own bool) {
 func (r *Router) admit(t *route) {
 	b := &t.backlog
 	b.writes, b.returned = slices.Insert(b.writes, 0, b.returned...), nil
-	taken, apart := 0, r.now < b.apartUntil || r.tablets.Replica(t.tablet).Locked // a write would wait for the lock of another
+	taken, apart := 0, r.now < b.apartUntil
+	locks := r.tablets.Replica(t.tablet).Locks
 	for taken < len(b.writes) && t.admits() {
 		group := b.writes[taken:]
 		if apart {
@@ -101,16 +103,23 @@ func (r *Router) admit(t *route) {
 		}
 		taken += len(group)
 		r.queued -= len(group)
-		req, deadline := group[0].req, r.deadlineOf(b, &group[0])
-		if len(group) > 1 {
-			req = r.merge(t, group)
+		for writes := range part(group, locks) {
+			r.beginWrites(t, writes)
 		}
-		req.Deadline = deadline
-		r.submit(req, admission{weight: weightOf(group), merged: len(group) > 1})
 	}
 	if b.writes = slices.Delete(b.writes, 0, taken); len(b.writes) == 0 && cap(b.writes) > maxMergedCommands {
 		b.writes = nil
 	}
+}
+
+// beginWrites begins one request for some writes of a backlog.
+func (r *Router) beginWrites(t *route, group []queuedWrite) {
+	req, deadline := group[0].req, r.deadlineOf(&t.backlog, &group[0])
+	if len(group) > 1 {
+		req = r.merge(t, group)
+	}
+	req.Deadline = deadline
+	r.submit(req, admission{weight: weightOf(group), merged: len(group) > 1})
 }
 
 // admission describes a write from a backlog, or a merged read.

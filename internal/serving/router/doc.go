@@ -31,6 +31,7 @@
 // The files: router has the events and the interfaces; request has the states and outcomes of a request; target chooses
 // the node for an attempt; route has the knowledge of leaders and replicas; forward has the requests of other nodes;
 // backlog holds the writes that have not begun; merge joins those of several clients, and reads does so for reads;
+// parting separates the writes that wait for locks or go to the coordinator;
 // aside lets others pass the writes that wait for evictions;
 // sequence numbers the writes; timeouts has the queue of deadlines; leaderless lets requests give up early.
 package router

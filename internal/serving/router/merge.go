@@ -1,6 +1,7 @@
 package router
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/quorddb/quord/internal/redis/eval"
@@ -8,7 +9,7 @@ import (
 )
 
 // Short writes of different clients become one request, with one number, and so one log entry. A tablet evaluates it like the pipeline
-// of one client, in every format. A retry repeats the same request.
+// of one client, in every format. So does the coordinator with its requests. A retry repeats the same request.
 //
 // Each client gets the result that its write would have had alone. If the tablet stops within the entry, the rest returns to the backlog.
 // If it refuses the entry, perhaps because of one command, each write is tried alone. A write is repeated under a new number only if it
@@ -28,7 +29,7 @@ const (
 
 // mergeable reports whether a write may share its entry. The others have properties that hold for a whole entry.
 func mergeable(req *request.Request, size int) bool {
-	if req.Named || req.Yields || req.Coordinated || req.Copies != 0 || req.Deadline != 0 || req.Layout == request.AnyLayout ||
+	if req.Named || req.Yields || req.Copies != 0 || req.Deadline != 0 || req.Layout == request.AnyLayout && !req.Coordinated ||
 		size > maxMergedBytes/4 {
 		return false
 	}
@@ -43,14 +44,20 @@ func mergeable(req *request.Request, size int) bool {
 	return true
 }
 
-// sharers returns how many of the first writes form one request, at least one.
+// sharers returns how many of the first writes may share requests, at least one. They form one request for each way (parting.go).
 func sharers(writes []queuedWrite) int {
 	first := &writes[0]
 	n, commands, size := 1, len(first.req.Commands), first.size
+	var otherKind *request.Request // the first write that differs from the first one in Coordinated
 	for ; !first.alone && n < len(writes); n++ {
 		w := &writes[n]
 		commands, size = commands+len(w.req.Commands), size+w.size
-		if w.alone || w.req.Known() != first.req.Known() || w.req.GiveUp != first.req.GiveUp ||
+		like := first.req
+		if w.req.Coordinated != like.Coordinated {
+			otherKind = cmp.Or(otherKind, w.req)
+			like = otherKind
+		}
+		if w.alone || w.req.Known() != like.Known() || w.req.GiveUp != like.GiveUp ||
 			commands > maxMergedCommands || size > maxMergedBytes || (w.since-first.since).Abs() > maxMergedSpan {
 			break
 		}
@@ -76,7 +83,7 @@ func (r *Router) merge(t *route, parts []queuedWrite) *request.Request {
 	first := parts[0].req
 	m.Request = request.Request{
 		Tablet: first.Tablet, TabletEnd: first.TabletEnd, Layout: first.Layout, Write: true, GiveUp: first.GiveUp,
-		Owner: m, Commands: m.Commands[:0],
+		Coordinated: first.Coordinated, Owner: m, Commands: m.Commands[:0], Used: m.Used[:0],
 	}
 	m.route, m.parts = t, append(m.parts[:0], parts...)
 	for i := range parts {
@@ -107,6 +114,7 @@ func (m *merged) Ended(*request.Request) {
 			m.putBack(p)
 		default:
 			p.req.Deadline = m.Deadline
+			p.req.Used = append(p.req.Used[:0], m.Used...)
 			p.req.End(replies[:n:n], nil)
 			replies = replies[n:]
 		}

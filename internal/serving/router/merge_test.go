@@ -10,6 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
+	"github.com/quorddb/quord/internal/replica/txn"
 )
 
 // enqueue enqueues a write with an INCR for each key.
@@ -113,7 +114,7 @@ func TestSpecialWritesStayApart(t *testing.T) {
 // A write must not wait for the lock of another one, nor fail at the deadline of a much older one.
 func TestWritesStayApartWhileTheyMayWait(t *testing.T) {
 	for name, between := range map[string]func(*node){
-		"a lock":      func(n *node) { n.replica.Locked = true },
+		"a lock":      func(n *node) { n.lock("b") },
 		"a long time": func(n *node) { n.At(time.Second) },
 	} {
 		n := newFollower(t)
@@ -123,6 +124,44 @@ func TestWritesStayApartWhileTheyMayWait(t *testing.T) {
 		if _, keys := n.admitted(); keys != "a|b" {
 			t.Errorf("after %s, the requests are %q", name, keys)
 		}
+	}
+}
+
+func (n *node) lock(key string) {
+	n.replica.Locks = txn.NewLocks(&txn.Prepare{Checks: []txn.Check{{Key: txn.Key{Name: key}}}}, 1)
+}
+
+// Writes beside a transaction still share their entry. Those that wait for it keep the order of each key.
+func TestLocksPartOnlyTheWritesOfTheirKeys(t *testing.T) {
+	n := newFollower(t)
+	n.lock("L")
+	for _, keys := range []string{"a", "L b", "c", "b", "L a", "d"} {
+		n.enqueue(nil, strings.Fields(keys)...)
+	}
+	if _, keys := n.admitted(); keys != "a c d|L b b L a" {
+		t.Errorf("the requests are %q", keys)
+	}
+}
+
+// Requests to the coordinator are merged, also between other writes. One script must not keep the tablets from evaluating the others.
+func TestCoordinatedWritesAreMergedByKind(t *testing.T) {
+	n := newFollower(t)
+	coordinated := func(r *request.Request) { r.Coordinated, r.Layout = true, request.AnyLayout }
+	first := n.enqueue(coordinated, "a")
+	n.enqueue(nil, "b")
+	n.enqueue(func(r *request.Request) {
+		coordinated(r)
+		r.Commands[0] = request.NewCommand([]byte("EVAL"), []byte("script"), []byte("1"), []byte("k"))
+	}, "s")
+	second := n.enqueue(coordinated, "c")
+	n.enqueue(nil, "d")
+	sent, keys := n.admitted()
+	if keys != "b d|a c|s" || sent[0].Known.Coordinated || !sent[1].Known.Coordinated {
+		t.Fatalf("the requests are %q", keys)
+	}
+	n.reply(sent[1], "A", "C", string(txn.AppendPositions(nil, nil)))
+	if first.replies() != "1: [A]" || second.replies() != "1: [C]" {
+		t.Errorf("the replies are %s and %s", first.replies(), second.replies())
 	}
 }
 

@@ -67,8 +67,8 @@ type Replica struct {
 	Leading    bool
 	Leader     ident.NodeID // zero if the replica knows none
 	Descriptor *tablet.Descriptor
-	// Locked is set while a transaction across tablets may hold back writes to some keys.
-	Locked bool
+	// Locks are the keys that a transaction across tablets has locked, or nil.
+	Locks *txn.Locks
 }
 
 // Config configures a router.

@@ -1,0 +1,34 @@
+package txn
+
+import (
+	"github.com/quorddb/quord/internal/redis/eval"
+	"github.com/quorddb/quord/internal/redis/request"
+)
+
+// Divisible reports whether commands can be divided into commands on single keys, of which none needs the data of another one. Redis never
+// rolls a transaction back, so this also holds for a MULTI of such commands, unless it has watched keys.
+func Divisible(commands []request.Command) bool {
+	for i := range commands {
+		if !divisible(&commands[i]) {
+			return false
+		}
+	}
+	return len(commands) > 0
+}
+
+func divisible(c *request.Command) bool {
+	s := c.Spec
+	switch {
+	case s == nil || c.Attempt != 0 || !s.CheckArity(len(c.Args)): // only tablet 0 knows the attempts of a batch
+		return false
+	case s.Flags&eval.Nested != 0:
+		t, _ := c.Transaction() // a damaged one is empty
+		return len(t.Watched) == 0 && Divisible(t.Commands)
+	case s.Eval == nil || s.Route != eval.ToData || s.Flags&(eval.Internal|eval.Admin|eval.NeedsReplica|eval.PubSub) != 0:
+		return false
+	case s.Derived || s.IsScript() || s.Target != nil || s.Destination != nil:
+		return false
+	}
+	first, last, _ := s.KeyRange(c.Args)
+	return first == last || s.Split != eval.None
+}
