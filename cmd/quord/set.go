@@ -39,8 +39,8 @@ var settable = []struct {
 		check: either("atomic", "split"),
 	},
 	{
-		name: "pipelines", value: "parallel|ordered|independent", does: "whether plain stores in a pipeline may overtake commands on other tablets, and calls of one script too",
-		check: either("parallel", "ordered", "independent"),
+		name: "pipelines", value: "parallel|ordered|independent|unordered", does: "which writes in a pipeline may overtake commands on other tablets",
+		check: either("parallel", "ordered", "independent", "unordered"),
 	},
 	{name: "split", value: "auto|never", does: "whether tablets are split as the cluster grows", check: either("auto", "never")},
 	{

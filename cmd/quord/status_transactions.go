@@ -26,4 +26,8 @@ func printTransactions(out io.Writer, t *admin.Transactions) {
 		fmt.Fprintln(out, "         most are calls of one script that only keep the order of their pipeline. If other clients need not see them\n"+
 			"         in that order, `quord set pipelines independent` runs them side by side")
 	}
+	if t.UnorderedPerSecond > t.CommandsPerSecond/2 {
+		fmt.Fprintln(out, "         most only keep the order of their pipeline, which one node does for all. `quord set pipelines unordered` spreads them\n"+
+			"         over the nodes. Other clients may then see a pipeline's writes in another order, such as a job before its data")
+	}
 }

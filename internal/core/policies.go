@@ -54,7 +54,8 @@ func (c *Core) Rules() pipeline.Rules {
 func rulesOf(s registry.Settings) *pipeline.Rules {
 	return &pipeline.Rules{
 		Coordinator: s.Has(format.Transactions), OneLook: s.Has(format.OneLook), WatchTokens: s.Has(format.RememberedDeletions),
-		Divide: s.SplitMultiKey, Ordered: s.OrderedPipelines, Independent: s.IndependentPipelines, Enclose: s.Has(format.ReadsAmongWrites),
-		Tries: s.Has(format.PopsAmongWrites),
+		Divide: s.SplitMultiKey, Ordered: s.OrderedPipelines, Independent: s.IndependentPipelines, Unordered: s.UnorderedPipelines,
+		Enclose: s.Has(format.ReadsAmongWrites),
+		Tries:   s.Has(format.PopsAmongWrites),
 	}
 }

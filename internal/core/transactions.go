@@ -150,8 +150,11 @@ func (t *transactions) status(settings registry.Settings) wire.Transactions {
 		Commands: perMinute(r.Commands), Batches: perMinute(r.Batches), Retries: perMinute(r.Retries),
 		OldestLock: uint64(t.participant.OldestLock().Milliseconds()),
 	}
-	if settings.Has(format.IndependentCalls) && !settings.OrderedPipelines && !settings.IndependentPipelines {
+	if settings.Has(format.IndependentCalls) && !settings.OrderedPipelines && !settings.IndependentPipelines && !settings.UnorderedPipelines {
 		s.Independent = perMinute(r.Independent)
+	}
+	if !settings.OrderedPipelines && !settings.UnorderedPipelines {
+		s.Unordered = perMinute(r.Unordered)
 	}
 	for _, p := range r.Prefixes {
 		s.Prefixes = append(s.Prefixes, wire.Prefix{Name: p.Prefix, Commands: perMinute(p.Commands)})
@@ -172,6 +175,7 @@ func addTransactions(out *admin.Status, distances *links.Table, node string, s *
 	t.CommandsPerSecond += perSecond(s.Commands)
 	t.BatchesPerSecond += perSecond(s.Batches)
 	t.IndependentPerSecond += perSecond(s.Independent)
+	t.UnorderedPerSecond += perSecond(s.Unordered)
 	t.RetriesPerSecond += perSecond(s.Retries)
 	t.OldestLockMillis = max(t.OldestLockMillis, int64(s.OldestLock))
 	if age := time.Duration(s.OldestLock) * time.Millisecond; age >= distances.Wait(stuckLock, 15) {

@@ -153,7 +153,7 @@ func (b *backend) changeHere(ctx context.Context, change registry.Command, shown
 // ChangeSettings implements server.Backend.
 func (b *backend) ChangeSettings(ctx context.Context, s operator.Settings) error {
 	change := registry.ChangeSettings{SplitMultiKey: s.SplitMultiKey, OrderedPipelines: s.OrderedPipelines, NeverSplit: s.NeverSplit}
-	change.IndependentPipelines, change.LeaderZones = s.IndependentPipelines, s.LeaderZones
+	change.IndependentPipelines, change.UnorderedPipelines, change.LeaderZones = s.IndependentPipelines, s.UnorderedPipelines, s.LeaderZones
 	has := func(now bool, wanted *bool) bool { return wanted == nil || now == *wanted }
 	if s.Replicas != 0 {
 		change.Replicas = &s.Replicas
@@ -168,7 +168,8 @@ func (b *backend) ChangeSettings(ctx context.Context, s operator.Settings) error
 		now := r.Settings()
 		return (s.Replicas == 0 || now.Replicas == s.Replicas) && (s.ReplaceAfter == 0 || now.ReplaceAfter == s.ReplaceAfter) &&
 			now.Format >= s.Format && has(now.SplitMultiKey, s.SplitMultiKey) && has(now.OrderedPipelines, s.OrderedPipelines) &&
-			has(now.NeverSplit, s.NeverSplit) && (s.OrderedPipelines == nil || now.IndependentPipelines == s.IndependentPipelines) &&
+			has(now.NeverSplit, s.NeverSplit) &&
+			(s.OrderedPipelines == nil || now.IndependentPipelines == s.IndependentPipelines && now.UnorderedPipelines == s.UnorderedPipelines) &&
 			(s.LeaderZones == nil || now.LeaderZones == *s.LeaderZones)
 	})
 }

@@ -10,6 +10,9 @@ type Transactions struct {
 	// IndependentPerSecond counts the calls of scripts among the commands that `quord set pipelines independent` would leave to their
 	// tablets. It is 0 unless pipelines are parallel, and the format has that setting.
 	IndependentPerSecond float64 `json:"independent_per_second"`
+	// UnorderedPerSecond counts the commands on one tablet that are at the coordinator only for the order of their pipeline. It is 0
+	// unless pipelines are parallel or independent, and the format has `quord set pipelines unordered`.
+	UnorderedPerSecond float64 `json:"unordered_per_second"`
 	// OldestLockMillis is the age of the oldest locks, or 0 if no key is locked.
 	OldestLockMillis int64 `json:"oldest_lock_ms"`
 	// BusiestPrefixes holds the first few prefixes, the busiest one first.

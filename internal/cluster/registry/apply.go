@@ -319,7 +319,7 @@ func (r *Registry) changeSettings(c *ChangeSettings) *Error {
 	}
 	set(&s.SplitMultiKey, c.SplitMultiKey)
 	if c.OrderedPipelines != nil {
-		s.OrderedPipelines, s.IndependentPipelines = *c.OrderedPipelines, c.IndependentPipelines
+		s.OrderedPipelines, s.IndependentPipelines, s.UnorderedPipelines = *c.OrderedPipelines, c.IndependentPipelines, c.UnorderedPipelines
 	}
 	set(&s.NeverSplit, c.NeverSplit)
 	set(&s.LeaderZones, c.LeaderZones)

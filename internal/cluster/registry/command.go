@@ -145,6 +145,8 @@ type ChangeSettings struct {
 
 	// IndependentPipelines is part of a change of OrderedPipelines, which otherwise ends it. A cluster in format 2 must not get it.
 	IndependentPipelines bool `json:"independent_pipelines,omitempty"`
+	// UnorderedPipelines is like IndependentPipelines. A cluster before format 6 must not get it.
+	UnorderedPipelines bool `json:"unordered_pipelines,omitempty"`
 
 	// A cluster in format 4 must not get LeaderZones.
 	LeaderZones *string `json:"leader_zones,omitempty"`

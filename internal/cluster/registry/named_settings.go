@@ -27,6 +27,9 @@ func (r *Registry) NamedSettings() *admin.Settings {
 	if s.IndependentPipelines {
 		named.Pipelines = "independent"
 	}
+	if s.UnorderedPipelines {
+		named.Pipelines = "unordered"
+	}
 	if s.NeverSplit {
 		named.Split = "never"
 	}

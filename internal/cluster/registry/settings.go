@@ -44,6 +44,8 @@ type Settings struct {
 
 	// IndependentPipelines lets consecutive calls of one script run side by side. It needs format 3, and excludes OrderedPipelines.
 	IndependentPipelines bool `json:"independent_pipelines,omitempty"`
+	// UnorderedPipelines keeps the order of writes only within a slot. It needs format 6, and excludes the other kinds of pipelines.
+	UnorderedPipelines bool `json:"unordered_pipelines,omitempty"`
 
 	// LeaderZones names the zones in which the leaders should be, with commas between them. Empty means any zone. It needs format 5.
 	LeaderZones string `json:"leader_zones,omitempty"`
@@ -71,6 +73,10 @@ func (s Settings) Validate() error {
 		return fmt.Errorf("format %d: independent pipelines need format %d", s.Format, format.IndependentCalls.Since)
 	case s.IndependentPipelines && s.OrderedPipelines:
 		return errors.New("pipelines: want ordered or independent, not both")
+	case s.UnorderedPipelines && !s.Has(format.UnorderedPipelines):
+		return fmt.Errorf("format %d: unordered pipelines need format %d", s.Format, format.UnorderedPipelines.Since)
+	case s.UnorderedPipelines && (s.OrderedPipelines || s.IndependentPipelines):
+		return errors.New("pipelines: want only one of ordered, independent and unordered")
 	case s.LeaderZones != "" && !s.Has(format.LeaderZones):
 		return fmt.Errorf("format %d: leader-zones needs format %d", s.Format, format.LeaderZones.Since)
 	case len(s.LeaderZones) > maxLeaderZones || !printable(s.LeaderZones):

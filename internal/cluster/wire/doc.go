@@ -37,7 +37,7 @@
 //	                    and its report of package limits with its length; unless the node knows only format 3: the size of its history,
 //	                    and its summary of package census with its length; unless the node knows only format 4: the number of its links,
 //	                    and for each the other node (16 bytes), the round trip in microseconds and the rate in kB a second,
-//	                    then DiskBound
+//	                    then DiskBound; unless the node knows only format 5: Transactions.Unordered
 //	HintCopy            ticket, then hints (package hints)
 //	HintAck             ticket, 1 byte (1: stored)
 //	HintNotice          number of a hint, the news (1 byte), then a stream (package hint)

@@ -437,7 +437,8 @@ func (m *NodeStatus) append(b []byte) []byte {
 	b = m.Rejected.append(m.Hints.append(binary.AppendUvarint(binary.AppendUvarint(b, m.PlainClients), m.PlainSeen)))
 	b = m.Growth.append(binary.AppendUvarint(b, m.Transactions.Independent))
 	b = codec.AppendBlob(binary.AppendUvarint(codec.AppendBlob(b, m.Limits), m.History), m.Search)
-	return binary.AppendUvarint(appendLinks(b, m.Links), m.DiskBound)
+	b = binary.AppendUvarint(appendLinks(b, m.Links), m.DiskBound)
+	return binary.AppendUvarint(b, m.Transactions.Unordered)
 }
 
 func (m *Registry) append(b []byte) []byte { return append(b, m.Encoded...) }
@@ -638,6 +639,9 @@ func decode(kind Kind, body []byte) (any, error) {
 		if len(r.Rest()) > 0 {
 			p.Links = decodeLinks(&r)
 			p.DiskBound = r.Uvarint()
+		}
+		if len(r.Rest()) > 0 {
+			p.Transactions.Unordered = r.Uvarint()
 		}
 		m = p
 	case KindRegistryRequest:

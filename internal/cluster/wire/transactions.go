@@ -15,6 +15,8 @@ type Transactions struct {
 	Prefixes   []Prefix
 	// Independent counts the Commands that `quord set pipelines independent` would spare. It is encoded with the fields of format 3.
 	Independent uint64
+	// Unordered is the same for `quord set pipelines unordered`. It is encoded with the fields of format 6.
+	Unordered uint64
 }
 
 // Prefix counts the commands whose first key has a prefix.

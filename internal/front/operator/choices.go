@@ -3,21 +3,28 @@ package operator
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/quorddb/quord/internal/base/format"
 )
 
-// choice is a setting of format 2 with two or three values.
+// choice is a setting of format 2 with a few values.
 type choice struct {
 	name string
 	// usual and other are the default and the other value, each with a sentence about its effect.
 	usual, other [2]string
-	// third is a further value, if there is one. It needs a rule, and sets a further field.
-	third    [2]string
-	needs    *format.Rule
-	setThird func(*Settings)
+	// later holds the values that later formats have added.
+	later []laterValue
 	// field returns the field that is true for the other value.
 	field func(*Settings) **bool
+}
+
+// laterValue is a value of a choice that needs a rule, and sets a field of its own.
+type laterValue struct {
+	value [2]string
+	needs *format.Rule
+	set   func(*Settings)
 }
 
 var (
@@ -32,8 +39,13 @@ var (
 		usual: [2]string{"parallel", "plain stores, and consecutive commands with the same name, may overtake the commands on other tablets"},
 		other: [2]string{"ordered", "every write takes effect after all earlier commands of its pipeline"},
 		field: func(s *Settings) **bool { return &s.OrderedPipelines },
-		third: [2]string{"independent", "like parallel, and consecutive calls of one script that keeps to its KEYS run side by side"},
-		needs: format.IndependentCalls, setThird: func(s *Settings) { s.IndependentPipelines = true },
+		later: []laterValue{{
+			[2]string{"independent", "like parallel, and consecutive calls of one script that keeps to its KEYS run side by side"},
+			format.IndependentCalls, func(s *Settings) { s.IndependentPipelines = true },
+		}, {
+			[2]string{"unordered", "the writes of a pipeline keep their order only within a slot, as in Redis Cluster"},
+			format.UnorderedPipelines, func(s *Settings) { s.UnorderedPipelines = true },
+		}},
 	}
 	splitting = choice{
 		name:  "split",
@@ -44,17 +56,18 @@ var (
 )
 
 func (ch choice) setting() clusterSetting {
-	allowed := ch.usual[0] + " or " + ch.other[0]
-	if ch.needs != nil {
-		allowed = ch.usual[0] + ", " + ch.other[0] + " or " + ch.third[0]
+	names := []string{ch.usual[0], ch.other[0]}
+	for _, l := range ch.later {
+		names = append(names, l.value[0])
 	}
+	last := len(names) - 1
 	return clusterSetting{
-		name: ch.name, allowed: allowed, change: ch.change,
-		valid: func(value []byte) bool { return is(value, ch.usual[0]) || is(value, ch.other[0]) || ch.isThird(value) },
+		name: ch.name, allowed: strings.Join(names[:last], ", ") + " or " + names[last], change: ch.change,
+		valid: func(value []byte) bool {
+			return slices.ContainsFunc(names, func(name string) bool { return is(value, name) })
+		},
 	}
 }
-
-func (ch choice) isThird(value []byte) bool { return ch.needs != nil && is(value, ch.third[0]) }
 
 func (ch choice) change(c call, ctx context.Context, value []byte, dryRun bool) (string, error) {
 	ring, err := c.cfg.Node.Ring(ctx)
@@ -66,15 +79,18 @@ func (ch choice) change(c call, ctx context.Context, value []byte, dryRun bool) 
 	}
 	var s Settings
 	chosen, other := ch.usual, is(value, ch.other[0])
-	switch {
-	case other:
+	if other {
 		chosen = ch.other
-	case ch.isThird(value):
-		if err := format.Number(ring.Upgrade.Format).Require(ch.needs, ch.name+" "+ch.third[0]); err != nil {
+	}
+	for _, l := range ch.later {
+		if !is(value, l.value[0]) {
+			continue
+		}
+		if err := format.Number(ring.Upgrade.Format).Require(l.needs, ch.name+" "+l.value[0]); err != nil {
 			return "", err
 		}
-		chosen = ch.third
-		ch.setThird(&s)
+		chosen = l.value
+		l.set(&s)
 	}
 	if dryRun {
 		return fmt.Sprintf("%s would be %s: %s", ch.name, chosen[0], chosen[1]), nil

@@ -58,7 +58,7 @@ type Settings struct {
 	Format       uint32        // see package format
 
 	SplitMultiKey, OrderedPipelines, NeverSplit *bool   // see registry.Settings
-	IndependentPipelines                        bool    // see registry.ChangeSettings
+	IndependentPipelines, UnorderedPipelines    bool    // see registry.ChangeSettings
 	LeaderZones                                 *string // likewise
 }
 

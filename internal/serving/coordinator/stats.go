@@ -35,6 +35,8 @@ type Rates struct {
 	Commands, Batches, Retries float64
 	// Independent counts the Commands that would need no coordinator with independent pipelines.
 	Independent float64
+	// Unordered counts the Commands of divided batches that have used only one tablet.
+	Unordered float64
 	// Prefixes holds the busiest prefixes, the busiest one first.
 	Prefixes []PrefixRate
 }
@@ -51,6 +53,7 @@ type window struct {
 	before   Stats
 	prefixes map[string]*int
 
+	unordered   int
 	independent int
 	confined    map[script.Digest]bool // see command.Confined
 }
@@ -95,6 +98,7 @@ func (c *Coordinator) measure() {
 	r := Rates{
 		Commands: float64(s.Commands-w.before.Commands) / took, Batches: float64(s.Batches-w.before.Batches) / took,
 		Retries: float64(s.Conflicts+s.Timeouts-w.before.Conflicts-w.before.Timeouts) / took, Independent: float64(w.independent) / took,
+		Unordered: float64(w.unordered) / took,
 	}
 	for prefix, n := range w.prefixes {
 		r.Prefixes = append(r.Prefixes, PrefixRate{prefix, float64(*n) / took})

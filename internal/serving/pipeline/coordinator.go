@@ -23,6 +23,8 @@ type Rules struct {
 	Ordered bool
 	// Independent lets consecutive calls of one script run side by side, if it keeps to its declared keys.
 	Independent bool
+	// Unordered lets every write on one tablet overtake the commands on others, unless it may use keys that it does not name.
+	Unordered bool
 	// OneLook is set if the tablets know _look. Then Floors may save the second look, and a transaction that only reads is divided.
 	OneLook bool
 	// WatchTokens is set if the tablets know _watch.

@@ -154,6 +154,7 @@ func TestSeveralTabletsActAsOne(t *testing.T) {
 		whole, c := newCluster(1), newCluster(1<<r.IntN(5))
 		c.chance, c.rules = r, Rules{Coordinator: true, Divide: r.IntN(4) == 0, Ordered: r.IntN(4) == 0, OneLook: seed%3 > 0}
 		c.rules.Independent = !c.rules.Ordered && seed%2 == 0
+		c.rules.Unordered = !c.rules.Ordered && seed%4 == 1
 		c.rules.Enclose = seed%5 > 1
 		splits := c.splitAndLoseScripts(r)
 		key := func() string { return fmt.Sprint("k", r.IntN(12)) }
@@ -181,7 +182,7 @@ func TestSeveralTabletsActAsOne(t *testing.T) {
 				var number int
 				fmt.Sscan(string(cmd.Args[2]), &number)
 				done[number] = true
-				if cmd.Spec.Name == "set" && !c.rules.Ordered {
+				if cmd.Spec.Name == "set" && !c.rules.Ordered || c.rules.Unordered {
 					return
 				}
 				earlier := lines[:number]

@@ -93,9 +93,22 @@ func (p *Plan) confined(d script.Digest, text []byte) bool {
 	return confined
 }
 
+// keepsToItsKeys reports whether a command is known to use only the keys that it names.
+func (p *Plan) keepsToItsKeys(cmd *request.Command) bool {
+	if !cmd.Spec.IsScript() {
+		return !cmd.UsesOtherKeys()
+	}
+	d, text, ok := command.SlotCall(cmd, p.slots.Layout())
+	return ok && p.confined(d, text)
+}
+
 // advance makes cmd, which is for one tablet, the current command of the order. An independent call shares that role with the one before it.
 func (p *Plan) advance(cmd *request.Command) {
 	o := &p.order
+	if p.rules.Unordered && p.keepsToItsKeys(cmd) {
+		o.nextUnordered(cmd)
+		return
+	}
 	if !p.rules.Independent || !cmd.Spec.IsScript() {
 		o.next(cmd, p.rules.Ordered)
 		return

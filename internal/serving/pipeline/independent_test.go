@@ -41,6 +41,21 @@ func TestIndependentCalls(t *testing.T) {
 	want(t, "the default", c.sent, "C: evalsha evalsha evalsha evalsha")
 }
 
+// Unordered pipelines need no coordinator for their order, but a script that may use any key keeps its place.
+func TestUnorderedPipelines(t *testing.T) {
+	for _, test := range []struct{ name, commands, sent string }{
+		{"mixed writes", "DEL @0; SADD @1 a; ZADD @2 1 a; DEL @3; RPUSH @0 a", "0: del rpush, 1: sadd, 2: zadd, 3: del"},
+		{"a confined script", "DEL @0; CONFINED 1 @1; DEL @2", "0: del, 1: evalsha, 2: del"},
+		{"a script with an undeclared key", "CONFINED 1 @0; OTHER 1 @1 @1; DEL @2", "0: evalsha | 1: evalsha | 2: del"},
+		{"a write on two tablets", "DEL @0; MSET @0 1 @1 1; DEL @1", "0: del | C: mset | 1: del"},
+	} {
+		c, run := independent()
+		c.rules.Independent, c.rules.Unordered = false, true
+		run(test.commands)
+		want(t, test.name, c.sent, strings.Split(test.sent, " | ")...)
+	}
+}
+
 // A node that has never seen the text of a script asks for it once, and the calls keep their order until it has come.
 func TestIndependentCallsBySHA1(t *testing.T) {
 	const calls = "SHA1 1 @0; SHA1 1 @1; SHA1 1 @2"

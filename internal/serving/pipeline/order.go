@@ -14,6 +14,8 @@ import (
 //
 // A script may turn out to need any key. So it waits for all earlier commands, and all later ones wait for it. independent.go has
 // the exception.
+//
+// With Rules.Unordered, all writes count as plain stores, and so do the scripts that keep to their keys.
 
 // rank says for which commands on other tablets a command waits. Every command waits for scripts.
 type rank uint8
@@ -79,6 +81,14 @@ func (o *order) next(cmd *request.Command, strict bool) {
 		o.rank = storing
 	default:
 		o.rank = writing
+	}
+}
+
+// nextUnordered is like next for a command that waits for no writes on other tablets.
+func (o *order) nextUnordered(cmd *request.Command) {
+	o.spec, o.rank = nil, reading // the next call of a script may use other keys
+	if cmd.Spec.IsWrite() {
+		o.rank = storing
 	}
 }
 
