@@ -13,6 +13,8 @@ func transactionMetrics(e httpd.Emitter, f *core.Metrics) {
 	s := &f.Coordinator
 	e.Counter("quord_coordinator_commands_total", "Commands, transactions and scripts on several tablets that this node has committed.", float64(s.Commands))
 	e.Counter("quord_coordinator_batches_total", "Batches in which it has committed them.", float64(s.Batches))
+	e.Counter("quord_coordinator_divided_commands_total", "Those of its commands that the leaders of the tablets have evaluated.", float64(s.Divided))
+	e.Counter("quord_coordinator_refusals_total", "Batches that were repeated because a tablet could not evaluate its share.", float64(s.Refused))
 	e.Counter("quord_coordinator_passes_total", "Evaluations of batches. Each takes a round trip to the tablets.", float64(s.Passes))
 	e.Counter("quord_coordinator_conflicts_total", "Batches that were repeated because their data had changed.", float64(s.Conflicts))
 	e.Counter("quord_coordinator_timeouts_total", "Batches that were repeated because a tablet was silent.", float64(s.Timeouts))

@@ -229,6 +229,15 @@ func (k *ColdKeys) addStep(c *request.Command) {
 		for i := range f.Wants {
 			add(f.Wants[i].Key)
 		}
+		if f.Share != nil {
+			commands, _ := f.Share.Decode() // likewise
+			for i := range commands {
+				k.addCommand(&commands[i].Command, true)
+				if commands[i].Command.Spec.Replaces != nil { // the Prepare needs the version of the record
+					commands[i].Command.EachKey(func(database uint8, key []byte) bool { k.addKey(database, key, noRehearsal); return true })
+				}
+			}
+		}
 	case txn.PrepareCommand:
 		p, _ := txn.DecodePrepare(c.Args[1]) // likewise
 		for i := range p.Checks {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/role"
@@ -40,6 +41,10 @@ type Draft struct {
 	work      int // of the latest command
 	// writers has the txn.Change.Writer of each name of a key. Commands that were undone still count.
 	writers map[string]uint64
+	// irregular is set once a command was refused or cut short, or has had effects. Within a transaction, that would concern all of it.
+	irregular bool
+	// firstDue is the earliest expiry in the records that were put.
+	firstDue int64
 }
 
 // Source is the data of the tablets before a batch. It may guess that data is absent which it has not read yet. The databases are those
@@ -89,6 +94,8 @@ type DraftConfig struct {
 	History history.ID
 	// Role is that of tablet 0.
 	Role role.Role
+	// MaxWork ends a command with an internal error after so much work; 0 means no limit.
+	MaxWork int
 }
 
 const (
@@ -105,7 +112,7 @@ const (
 
 // NewDraft returns a Draft without changes.
 func NewDraft(cfg DraftConfig) *Draft {
-	d := &Draft{cfg: cfg, data: NewData(slot.All).WithLayout(cfg.Layout)}
+	d := &Draft{cfg: cfg, data: NewData(slot.All).WithLayout(cfg.Layout), firstDue: math.MaxInt64}
 	d.store = draftStore{source: cfg.Source, layout: cfg.Layout, local: cfg.Store, records: map[string][]byte{}}
 	memory := memoryOf(cfg.Format, cfg.Memory)
 	d.tx = Tx{store: &d.store, maxCommand: min(cmp.Or(memory, MaxDraftBytes), maxCommandBytes)}
@@ -160,7 +167,8 @@ func (d *Draft) evaluate(c *request.Command) (reply []byte, complete bool) {
 	m := &d.context
 	v := &draftView{writeView: d.data.newWriteView(m), draft: d}
 	defer v.release()
-	v.start = m.savepoint()
+	m.save(&v.start)
+	v.maxWork = d.cfg.MaxWork
 	v.stampAt(m.Time)
 	begin(v, c)
 	v.beginCommand()
@@ -180,6 +188,7 @@ func (d *Draft) evaluate(c *request.Command) (reply []byte, complete bool) {
 			m.Time = int64(t)
 			return
 		}
+		d.irregular = true
 		complete = d.cfg.Source.Guesses() == 0
 		if cause == errLedger {
 			reply = resp.AppendError(nil, errLedger.Error())
@@ -199,6 +208,7 @@ func (d *Draft) evaluate(c *request.Command) (reply []byte, complete bool) {
 		reply = resp.AppendError(nil, internalError(v.Format(), c.Args[0], cause))
 	}()
 	if problem := v.fenced(c); problem != "" {
+		d.irregular = true
 		return resp.AppendError(nil, problem), true
 	}
 	if refusal := v.noRoom(c); refusal != nil {
@@ -206,6 +216,7 @@ func (d *Draft) evaluate(c *request.Command) (reply []byte, complete bool) {
 	}
 	v.noteSender(c)
 	reply = command.EvaluateEverywhere(v, c, nil)
+	d.irregular = d.irregular || v.missing != nil || len(v.emitted) > 0
 	if v.missing != nil {
 		v.undoCommand()
 		return command.AppendMissing(nil, *v.missing), true
@@ -529,6 +540,9 @@ func (v *draftView) Version(key []byte) uint64 {
 
 // Put implements eval.View.
 func (v *draftView) Put(key []byte, r record.Record) {
+	if due := r.DueAt(); due != 0 {
+		v.draft.firstDue = min(v.draft.firstDue, due)
+	}
 	v.use(key)
 	v.leaveOther(key)
 	defer v.peek()()

@@ -58,6 +58,12 @@ func (g *Group) Fetch(now time.Duration, f *txn.Fetch) (txn.Answer, error) {
 	return a, err
 }
 
+// EvaluateShare calls that of the Applier on the applied state. The caller must pass a damage error to NoteCorruption.
+func (g *Group) EvaluateShare(now time.Duration, s *txn.Share, commands []txn.Shared) (*txn.Prepare, txn.Result, error) {
+	r := g.readContext(now)
+	return g.applier.EvaluateShare(&r, s, commands)
+}
+
 // awaitUnlock lets a read wait that has met locks. Only the leader knows when it ends.
 func (g *Group) awaitUnlock(rd read, met *txn.Locks) {
 	l := &g.locking

@@ -114,6 +114,15 @@ func (c *Changes) Append(dst []byte) []byte {
 	return dst
 }
 
+// AroundHistory returns the encoded changes before and after their History, which is not known yet. It belongs between the two, with its
+// length.
+func (c Changes) AroundHistory() (before, after []byte) {
+	c.History = []byte{0} // takes two bytes
+	all := c.Append(nil)
+	end := len(all) - 8*len(c.Keys)*int(bit(c.hasWriters()))
+	return all[:end-2], all[end:]
+}
+
 // size returns about the size of the encoded keys.
 func (c *Changes) size() (n int) {
 	for i := range c.Keys {

@@ -44,7 +44,7 @@ func examples() [][]byte {
 	r, elements := &record.Record{Kind: record.Hash, ExpireAt: 5, Version: 6, Value: []byte("v")}, []Element{{[]byte("k"), []byte("v")}}
 	p := &Prepare{id, 1, basis, 7, 8, false, []Check{{key, true, true, 9}}, []byte("changes")}
 	return [][]byte{
-		(&Fetch{id, Whole, []Want{{Neighbours, key, within, true, 100}, {Key: Key{15, "stranded", false, 16384}}}}).Append(nil),
+		(&Fetch{id, Whole, []Want{{Neighbours, key, within, true, 100}, {Key: Key{15, "stranded", false, 16384}}}, nil}).Append(nil),
 		(&Answer{basis, 7, 8, 9, 3, []Size{{2, 1}}, []Found{{r, false, 6, within, elements}}, 0}).Append(nil),
 		p.Append(nil),
 		(&Changes{7, 5, []Change{{key, r, OldElements, []Edit{{DeleteRange, []byte("a"), []byte("b")}}, 0}}, [][2]uint8{{1, 2}}, true, elements, []Stamp{{16383, []byte("name")}}, 1 << 15, []byte("share")}).Append(nil),

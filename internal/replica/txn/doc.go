@@ -3,7 +3,7 @@
 //
 // Each message is the only argument of an internal command, so the router carries it like any request:
 //
-//	_fetch      a read     Fetch; the reply is an Answer
+//	_fetch      a read     Fetch; the reply is an Answer, or the Result of its Share
 //	_prepare    a write    Prepare; the reply is the log index at which the keys were locked, or 0 if the batch is refused
 //	_commit     a write    statemachine.Commit, in tablet 0; the reply is 1, or 0 if the batch is refused
 //	_finish     a write    Finish; the reply is the version of the changed keys, or 0 if the entry has changed none

@@ -14,6 +14,8 @@ type Fetch struct {
 	Batch   ID
 	Reserve Reserve
 	Wants   []Want
+	// Share is nil, and not encoded, unless the batch is divided. The reply is then a Result.
+	Share *Share
 }
 
 // Reserve says which writes a leader holds back for a batch. A reservation only prevents repetitions: safety never depends on it.
@@ -70,16 +72,22 @@ func (f *Fetch) Append(dst []byte) []byte {
 		dst = w.Key.append(appendNumbers(dst, uint64(w.Kind)))
 		dst = appendNumbers(w.Range.append(dst), bit(w.Descend), uint64(w.Bytes))
 	}
+	if f.Share != nil {
+		return f.Share.append(dst)
+	}
 	return dst
 }
 
-// DecodeFetch decodes the output of Fetch.Append.
+// DecodeFetch decodes the output of Fetch.Append. Its Share aliases that.
 func DecodeFetch(b []byte) (Fetch, error) {
 	r := codec.NewReader(b)
 	f := Fetch{Batch: DecodeID(&r), Reserve: Reserve(below(&r, uint64(Whole)+1))}
 	f.Wants = decodeList(&r, func() Want {
 		return Want{WantKind(below(&r, uint64(Watch)+1)), decodeKey(&r), decodeRange(&r), decodeBool(&r), r.Uvarint32()}
 	})
+	if len(r.Rest()) > 0 {
+		f.Share = decodeShare(&r)
+	}
 	return f, end(&r)
 }
 

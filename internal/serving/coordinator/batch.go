@@ -50,6 +50,9 @@ type batch struct {
 	requests []*pending
 	format   format.Number // of the evaluation; no tablet of the batch has an older one
 	evaluation
+	// shares is nil unless the batch is divided. Its draft then stays empty.
+	shares *shares
+	events statemachine.Events // of all commands, once they are evaluated
 
 	calls       []*call // that the phase waits for
 	asked       []*part // the tablets that may have a reservation or locks
@@ -66,27 +69,10 @@ type batch struct {
 // begin begins a batch with the first requests of the queue.
 func (c *Coordinator) begin() {
 	b := &batch{c: c, reserve: txn.Keys, renewedAt: c.node.Now}
-	limit := maxCommands
-	if c.retry.alone {
-		limit = 1
-	}
-	for size := 0; len(c.queue) > 0 && len(b.items) < limit && size < maxBatchBytes; {
-		p := c.pop()
-		if c.group.Knows(p.id) {
-			c.repeat(p)
-			continue
-		}
-		// Only the first request is cut short. The rest of another one could not overtake later ones.
-		if len(b.items) > 0 && len(b.items)+len(p.commands) > limit {
-			c.requeue([]*pending{p})
-			break
-		}
-		b.requests, size = append(b.requests, p), size+p.bytes
-		b.items = append(b.items, item{request: p, command: &p.commands[0], problem: p.problem})
-		for i := 1; i < min(len(p.commands), limit); i++ {
-			b.items = append(b.items, item{request: p, command: &p.commands[i]})
-		}
-	}
+	cfg := c.host.Draft()
+	cfg.Slots, cfg.Layout = c.group.Slots(), c.node.Slots().Layout()
+	cfg.History, cfg.Role = tablet.HistoryOf(c.group).ID, tablet.RoleOf(c.group)
+	divided := b.take(&cfg)
 	if len(b.items) == 0 {
 		return
 	}
@@ -101,15 +87,17 @@ func (c *Coordinator) begin() {
 	if c.retry.whole || b.data.all {
 		b.reserve = txn.Whole
 	}
-	cfg := c.host.Draft()
-	cfg.Source, cfg.Slots, cfg.Layout = b.data, c.group.Slots(), b.data.slots.Layout()
+	cfg.Source = b.data
 	b.format, c.retry.format = cmp.Or(c.retry.format, c.group.Format()), 0
 	for _, p := range b.requests { // a later command waits until all its tablets have followed the raise
 		b.format = max(b.format, statemachine.Needs(p.commands))
 	}
 	cfg.Format, b.data.sparing = b.format, b.format.Has(format.NeededValues)
-	cfg.History, cfg.Role = tablet.HistoryOf(c.group).ID, tablet.RoleOf(c.group)
 	b.draft = statemachine.NewDraft(cfg)
+	if divided {
+		b.sendShares(&cfg)
+		return
+	}
 	b.scriptLimit = cmp.Or(cfg.ScriptLimit, command.DefaultScriptTimeLimit)
 	if limit := b.draft.Memory().Limit; limit > 0 {
 		b.data.maxBytes, b.data.keyBytes = limit+limit/2, keyMemory // pages are not full
@@ -119,7 +107,7 @@ func (c *Coordinator) begin() {
 }
 
 // await sends a request for whose answer the phase waits.
-func (b *batch) await(r *request.Request, bytes int, then func(*call)) {
+func (b *batch) await(r *request.Request, bytes int, then func(*call)) *call {
 	k := b.c.send(r, func(k *call) {
 		if b.c.batch == b {
 			last := b.calls[len(b.calls)-1]
@@ -130,13 +118,17 @@ func (b *batch) await(r *request.Request, bytes int, then func(*call)) {
 	})
 	k.limit, k.at = b.c.silence.limit(b.c.node.Links, bytes+tabletBytes*len(b.data.parts)+b.data.bytes/fetchedShare), len(b.calls)
 	b.calls = append(b.calls, k)
+	return k
 }
 
 // fetchRequest returns the request of a fetch.
 func (b *batch) fetchRequest(p *part, reserve txn.Reserve, wants []txn.Want) *request.Request {
-	f := txn.Fetch{Batch: b.id, Reserve: reserve, Wants: wants}
+	return b.request(p, &txn.Fetch{Batch: b.id, Reserve: reserve, Wants: wants})
+}
+
+func (b *batch) request(p *part, f *txn.Fetch) *request.Request {
 	r := txn.NewRequest(p.tablet(), txn.FetchCommand, f.Append(nil), nil)
-	if reserve != txn.Release {
+	if f.Reserve != txn.Release {
 		r.TabletEnd, r.Layout = p.slots.End, b.data.slots.Layout().Number()
 	}
 	return r
@@ -188,8 +180,8 @@ func (b *batch) learn(p *part, wants []txn.Want, k *call) bool {
 	case k.outcome == request.Invalid:
 		b.blame("ERR a stored record is damaged, and there is no other replica to mend it from (SET replaces it)")
 	case err != nil:
-		c.silence.note(k.tablet)
-		c.stats.Timeouts++
+		b.unanswered(k)
+		return false
 	case a.Finished >= b.id.Serial:
 		c.serial = max(c.serial, a.Finished)
 	case a.TabletFormat() < b.format:
@@ -318,6 +310,13 @@ func (b *batch) tick() {
 			}
 		}
 	}
+}
+
+// unanswered repeats the batch without the tablet of a call that has failed.
+func (b *batch) unanswered(k *call) {
+	b.c.silence.note(k.tablet)
+	b.c.stats.Timeouts++
+	b.fail()
 }
 
 // conflict repeats the batch with whole tablets reserved.

@@ -33,6 +33,7 @@ func (b *batch) decide() {
 		b.fail()
 		return
 	}
+	b.events = b.draft.Events()
 	b.divide(changes)
 	if share := b.draft.Share(); share.History != 0 && (!changes.Empty() || len(share.Commands) > 0) {
 		b.divideHistory(share)
@@ -89,13 +90,18 @@ func (b *batch) divideHistory(share backlog.Share) {
 		return
 	}
 	carrier := slices.MaxFunc(used, func(p, q *part) int { return len(p.changes.Keys) - len(q.changes.Keys) })
+	markHistory(&share, carrier, used)
+	carrier.changes.History = share.Append(nil)
+}
+
+// markHistory gives each used tablet but the carrier a record that names the carrier, and lists it in the carrier's share.
+func markHistory(share *backlog.Share, carrier *part, used []*part) {
 	other := (&backlog.Share{History: share.History, Kind: backlog.Part, Tablets: []uint32{carrier.tablet()}}).Append(nil)
 	for _, p := range used {
 		if p != carrier {
 			p.changes.History, share.Tablets = other, append(share.Tablets, p.tablet())
 		}
 	}
-	carrier.changes.History = share.Append(nil)
 }
 
 // prepare sends a Prepare to each tablet that was used, and releases the others.
@@ -134,9 +140,7 @@ func (b *batch) preparePart(p *part, m txn.Prepare, changes []byte) {
 		p.index = index
 		switch {
 		case !answered:
-			b.c.silence.note(k.tablet)
-			b.c.stats.Timeouts++
-			b.fail()
+			b.unanswered(k)
 		case index == 0:
 			b.conflict()
 		case len(changes) > 0:
@@ -244,7 +248,11 @@ func (b *batch) decided(k *call) {
 			c.node.Long.Result.Keep(0, p.id, b.committed[i].Replies)
 		}
 	}
-	if messages := c.host.Committed(b.draft.Events(), b.draft.Failure()); messages != nil {
+	if s := b.shares; s != nil {
+		c.stats.Divided += uint64(len(b.items))
+		c.window.unordered += len(b.items) - s.spanning
+	}
+	if messages := c.host.Committed(b.events, b.draft.Failure()); messages != nil {
 		messages.Then(func(delivered *notices.Batch) { b.finish(finished, delivered) })
 	} else {
 		b.finish(finished, nil)

@@ -16,9 +16,6 @@ import (
 )
 
 const (
-	// A batch takes the waiting requests up to maxCommands commands, or maxBatchBytes of them.
-	maxCommands   = 256
-	maxBatchBytes = 8 << 20
 	// maxQueue and maxQueueBytes bound the requests that wait or are in the batch.
 	maxQueue      = 1 << 16
 	maxQueueBytes = 256 << 20
@@ -68,6 +65,9 @@ type Coordinator struct {
 	cache       cache
 	layout      uint64 // version of the layout of the cache
 	committedAt time.Duration
+	// refused is set if the latest divided batch was refused. No batch is divided before centralUntil.
+	refused      bool
+	centralUntil time.Duration
 
 	ended   []*call // not yet handled
 	work    bool
@@ -98,6 +98,8 @@ type pending struct {
 	// problem is an error that replaces the evaluation of the first command, or empty.
 	problem string
 	moves   bool // it moves keys
+	// divisible is set while the tablets may evaluate it.
+	divisible bool
 }
 
 type requestKey struct {
@@ -139,6 +141,7 @@ func (c *Coordinator) Take(g *tablet.Group, r *tablet.Request) request.Outcome {
 		c.turns.taken++
 	}
 	p.commands, p.bytes = request.Clone(r.Commands)
+	p.divisible = txn.Divisible(p.commands)
 	c.requests[p.key()], c.queue = p, append(c.queue, p)
 	c.bytes += p.bytes
 	c.work = true
@@ -257,7 +260,7 @@ func (c *Coordinator) Idle() bool { return c.batch == nil }
 // Publishes reports whether a batch that is committed, or whose commit is in the log, has messages that are not delivered yet.
 func (c *Coordinator) Publishes() bool {
 	b := c.batch
-	return b != nil && (b.phase == publishing || b.phase == committing && b.proposeAt == 0 && len(b.draft.Events()) > 0)
+	return b != nil && (b.phase == publishing || b.phase == committing && b.proposeAt == 0 && len(b.events) > 0)
 }
 
 // Decide returns the waiter for a read of tablet 0 that asks for the decision about a batch. It corrects the reply while the batch is

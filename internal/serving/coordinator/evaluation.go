@@ -100,7 +100,7 @@ func (e *evaluation) heavy() bool {
 		c := e.items[i].command
 		scripts = scripts || c.UsesOtherKeys()
 	}
-	return scripts || e.data.bytes > 1<<20
+	return scripts || e.data.bytes > 1<<20 || len(e.items) > 256
 }
 
 // pass evaluates all commands that are not confirmed.

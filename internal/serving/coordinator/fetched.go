@@ -72,6 +72,7 @@ type part struct {
 	first  *txn.Answer // nil until the tablet has answered
 	wants  []txn.Want  // for the next fetch
 	keys   []*keyData
+	share  share
 
 	asked     bool // it may have a reservation
 	renewing  bool // a renewal of that is under way

@@ -25,10 +25,14 @@ type Stats struct {
 	Commands, Batches, Passes uint64
 	// Conflicts counts the batches that were repeated because their data had changed, and Timeouts those that a tablet has not answered.
 	Conflicts, Timeouts uint64
+	// Divided counts the Commands that the tablets have evaluated, and Refused the divided batches that were given up.
+	Divided, Refused uint64
 	// Waiting is the number of requests that are not answered yet.
 	Waiting int
 	Rates   Rates
 }
+
+func (s *Stats) retries() uint64 { return s.Conflicts + s.Timeouts + s.Refused }
 
 // Rates are numbers per second in the latest window.
 type Rates struct {
@@ -97,7 +101,7 @@ func (c *Coordinator) measure() {
 	took = max(took, windowLength.Seconds())
 	r := Rates{
 		Commands: float64(s.Commands-w.before.Commands) / took, Batches: float64(s.Batches-w.before.Batches) / took,
-		Retries: float64(s.Conflicts+s.Timeouts-w.before.Conflicts-w.before.Timeouts) / took, Independent: float64(w.independent) / took,
+		Retries: float64(s.retries()-w.before.retries()) / took, Independent: float64(w.independent) / took,
 		Unordered: float64(w.unordered) / took,
 	}
 	for prefix, n := range w.prefixes {

@@ -2,7 +2,8 @@
 //
 // The leader answers the coordinator's fetches, and reserves the fetched keys: it holds back writes that name them, so that the batch
 // will still be valid when it is prepared. Then it holds back the writes to the locked keys. Once the keys are unlocked, all requests
-// that have waited go first, and only then the next fetch. So neither side starves.
+// that have waited go first, and only then the next fetch. So neither side starves. In a divided batch, the leader also evaluates
+// the commands on its keys, and proposes their Prepare (share.go).
 //
 // A reservation is only in the leader's memory, and ends by itself. Locks are in the log, and only the coordinator's decision ends them. A
 // leader whose locks have become old asks tablet 0 for this decision (decision.go), and proposes Finish itself.
@@ -94,6 +95,9 @@ type fetch struct {
 	// reserved is set once its keys are reserved. It is answered when the log is applied up to after.
 	reserved bool
 	after    uint64
+	// commands are those of its share. Once preparation is set, that ends the fetch.
+	commands    []txn.Shared
+	preparation *preparation
 }
 
 // New returns a Participant without reservations.
@@ -126,6 +130,10 @@ func (p *Participant) Observe(g *tablet.Group) {
 // request.Accepted, w receives the outcome.
 func (p *Participant) Fetch(g *tablet.Group, known request.Known, message []byte, w tablet.Waiter) request.Outcome {
 	f, err := txn.DecodeFetch(message)
+	var commands []txn.Shared
+	if err == nil && f.Share != nil {
+		commands, err = f.Share.Decode()
+	}
 	if err != nil {
 		return request.Invalid
 	}
@@ -141,7 +149,7 @@ func (p *Participant) Fetch(g *tablet.Group, known request.Known, message []byte
 	if f.Reserve == txn.Release {
 		t.release(f.Batch)
 	}
-	t.fetches = append(t.fetches, &fetch{Fetch: f, known: known, waiter: w, since: p.node.Now})
+	t.fetches = append(t.fetches, &fetch{Fetch: f, known: known, waiter: w, since: p.node.Now, commands: commands})
 	return request.Accepted
 }
 
@@ -215,13 +223,18 @@ func (t *tabletState) abandon() {
 		w.Waiter.Ended(request.NotLeader, nil)
 	}
 	for _, f := range fetches {
-		f.waiter.Ended(request.NotLeader, nil)
+		if f.preparation == nil {
+			f.waiter.Ended(request.NotLeader, nil)
+		}
 	}
 }
 
 // stepFetch takes the next step of a fetch, and reports whether it has ended.
 func (p *Participant) stepFetch(t *tabletState, f *fetch) bool {
 	g := t.group
+	if f.preparation != nil {
+		return f.preparation.ended
+	}
 	if o := compare(f.known, g); o != request.Accepted {
 		f.waiter.Ended(o, nil)
 		return true
@@ -239,11 +252,14 @@ func (p *Participant) stepFetch(t *tabletState, f *fetch) bool {
 			t.release(t.reservation.batch)
 			p.releaseWrites(t)
 		}
-		t.reserve(&f.Fetch, p.node.Now+p.reserveFor())
+		t.reserve(f, p.node.Now+p.reserveFor())
 		f.reserved, f.after = true, g.LastIndex()
 	}
 	if g.Applied() < f.after {
 		return false
+	}
+	if f.Share != nil {
+		return p.prepare(t, f, late)
 	}
 	p.answer(t, f)
 	return true
@@ -270,24 +286,28 @@ func (p *Participant) answer(t *tabletState, f *fetch) {
 	if g.CorruptCount() != found { // the node reports the damage in the tablet's next turn
 		p.node.Touch(g.Tablet())
 	}
-	switch {
-	case err == nil:
-		if f.reserved && t.reservation.batch == f.Batch {
-			t.reservation.until = p.node.Now + p.reserveFor()
-		}
-		a.Room = p.host.Room(g.Tablet())
-		f.waiter.Ended(request.Done, [][]byte{a.Append(nil)})
-	case errors.Is(err, kv.ErrCorrupt):
+	if err != nil {
+		p.fail(g, f, err)
+		return
+	}
+	if f.reserved && t.reservation.batch == f.Batch {
+		t.reservation.until = p.node.Now + p.reserveFor()
+	}
+	a.Room = p.host.Room(g.Tablet())
+	f.waiter.Ended(request.Done, [][]byte{a.Append(nil)})
+}
+
+// fail ends a fetch after an error of the store.
+func (p *Participant) fail(g *tablet.Group, f *fetch, err error) {
+	if errors.Is(err, kv.ErrCorrupt) {
 		g.NoteCorruption(err)
 		p.node.Touch(g.Tablet())
 		if g.OnlyReplica() {
 			f.waiter.Ended(request.Invalid, nil)
 			return
 		}
-		fallthrough
-	default:
-		f.waiter.Ended(request.Unknown, nil) // another replica takes over
 	}
+	f.waiter.Ended(request.Unknown, nil) // another replica takes over
 }
 
 // OldestLock returns for how long the oldest locks of the tablets led here have lasted, or 0.

@@ -25,15 +25,21 @@ func (r *reservation) has(database uint8, key []byte) bool {
 }
 
 // reserve adds the keys of a fetch to the reservation.
-func (t *tabletState) reserve(f *txn.Fetch, until time.Duration) {
+func (t *tabletState) reserve(f *fetch, until time.Duration) {
 	r := &t.reservation
 	r.kind, r.batch, r.until = max(r.kind, f.Reserve), f.Batch, until
 	if r.keys == nil {
-		r.keys = make(map[uint32]struct{}, len(f.Wants))
+		r.keys = make(map[uint32]struct{}, len(f.Wants)+len(f.commands))
 	}
 	for i := range f.Wants {
 		k := f.Wants[i].Key
 		r.keys[txn.Hash(k.Database, []byte(k.Name))] = struct{}{}
+	}
+	for i := range f.commands {
+		f.commands[i].Command.EachKey(func(database uint8, key []byte) bool {
+			r.keys[txn.Hash(database, key)] = struct{}{}
+			return true
+		})
 	}
 	t.group.Reserve(r.kind)
 }

@@ -1,0 +1,91 @@
+package statemachine
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/quorddb/quord/internal/redis/history"
+	"github.com/quorddb/quord/internal/replica/txn"
+)
+
+// The leader of a tablet evaluates its share of a divided batch (package coordinator) as the coordinator would: in a Draft. The result is an
+// ordinary Prepare, which validates all that was read. So this evaluation is no part of the log format, and the leader may give it up for
+// any reason. The coordinator then evaluates the commands itself.
+
+// maxShareWork bounds the work of a share, about in nanoseconds, because the node's worker evaluates it.
+const maxShareWork = 16 << 20
+
+// EvaluateShare evaluates the commands of a share over the applied state, which r describes. It returns the Prepare without its batch,
+// and the Result without its index. If the share is refused, the Prepare is nil. The error is that of the store.
+func (a *Applier) EvaluateShare(r *ReadContext, s *txn.Share, commands []txn.Shared) (*txn.Prepare, txn.Result, error) {
+	result := txn.Result{Finished: a.state.batch.finished, Time: r.Time}
+	data, ok := a.machine.(*Data)
+	if !ok || a.state.Format() < s.Format {
+		return nil, result, nil
+	}
+	source := newTabletSource(data, r, len(commands), s.MaxBytes)
+	d := NewDraft(DraftConfig{
+		Source: source, Store: noStore{}, Layout: data.layout, MaxWork: maxShareWork,
+		Format: s.Format, MaxValue: s.MaxValue, Memory: s.Memory, Notify: s.Notify, Cached: s.Cached, History: history.ID(s.History), Role: s.Role,
+	})
+	outputs, unfit, complete := d.evaluateShare(s, commands, r.Time)
+	if err := source.view.err; err != nil {
+		return nil, result, fmt.Errorf("read for a transaction: %w", err)
+	}
+	if result.Unfit = uint32(unfit); !complete {
+		return nil, result, nil
+	}
+	changes, err := d.Changes()
+	if err != nil {
+		return nil, result, err
+	}
+	p := &txn.Prepare{Basis: a.state.basis(), Time: r.Time, Checks: source.checks}
+	changes.Time, changes.History, result.Outputs = r.Time, s.Mark, outputs
+	if s.History != 0 && len(s.Mark) == 0 {
+		p.Changes, result.Rest = changes.AroundHistory()
+	} else if !changes.Empty() {
+		p.Changes = changes.Append(nil)
+	}
+	return p, result, nil
+}
+
+// evaluateShare returns Outputs and Unfit of the txn.Result, and whether it has evaluated all commands. now is the tablet's time.
+func (d *Draft) evaluateShare(s *txn.Share, commands []txn.Shared, now int64) (outputs []byte, unfit int, complete bool) {
+	twoTimes := s.Time != now && slices.ContainsFunc(commands, func(c txn.Shared) bool { return c.Origin.Spans })
+	outputs, work := make([]byte, 0, 16*len(commands)), 0
+	for i := range commands {
+		c, events, recorded := &commands[i], len(d.Events()), d.context.history.Size()
+		at := Circumstances{Time: now, Seed: s.Seed + uint64(i), Writer: c.Origin.Writer}
+		if c.Origin.Spans {
+			at.Time = s.Time
+		}
+		var out txn.Output
+		out.Reply, _ = d.Evaluate(&c.Command, at) // the source never guesses
+		lost := false
+		if d.context.history != nil {
+			out.History, lost = d.context.history.Commands()
+		}
+		// With two times, one command might see a key expired, and the next one alive again.
+		mayReturn := twoTimes && d.firstDue <= max(s.Time, now)
+		if d.irregular || d.Err() != nil || lost || mayReturn || len(out.Reply) > s.MaxBytes {
+			return nil, i + 1, false
+		}
+		out.History, out.Events = out.History[recorded:], d.Events()[events:]
+		outputs, work = out.Append(outputs), work+d.Work()
+		if max(len(outputs), d.Bytes()) > s.MaxBytes || work > maxShareWork {
+			return nil, i + 1, false
+		}
+	}
+	return outputs, 0, true
+}
+
+// errBeyondTablet ends a command in a share that needs more than its own key.
+var errBeyondTablet = errors.New("statemachine: only the coordinator has the data of the command")
+
+// noStore stands for the store of tablet 0, which a share cannot use. It implements kv.Reader.
+type noStore struct{}
+
+func (noStore) Get([]byte) ([]byte, error)                          { panic(errBeyondTablet) }
+func (noStore) Scan(_, _ []byte, _ func(_, _ []byte) bool) error    { panic(errBeyondTablet) }
+func (noStore) Descend(_, _ []byte, _ func(_, _ []byte) bool) error { panic(errBeyondTablet) }

@@ -1,0 +1,127 @@
+package coordinator
+
+import (
+	"slices"
+
+	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/statemachine"
+	"github.com/quorddb/quord/internal/replica/txn"
+)
+
+// The requests in the queue are concurrent, so any order of them is right. The oldest one decides the kind of the next batch, which takes
+// only requests of that kind. So the two kinds alternate, and a few scripts do not keep the other requests from being divided.
+
+const (
+	// A batch takes the waiting requests up to maxCommands commands, or maxBatchBytes of them.
+	maxCommands   = 4096
+	maxBatchBytes = 8 << 20
+	// scriptCommands is what a command counts that may use keys which it does not name.
+	scriptCommands = 16
+	// Up to fewCommands divisible commands join a central batch, which costs less than a batch of their own.
+	fewCommands = 32
+)
+
+// mayDivide reports whether the tablets can evaluate commands now. Otherwise they would refuse, or might not answer.
+func (c *Coordinator) mayDivide(cfg *statemachine.DraftConfig) bool {
+	l := cfg.Layout
+	return c.group.Format().Has(format.DividedBatches) && c.node.Now >= c.centralUntil && len(c.silence.tablets) == 0 &&
+		(l == nil || !l.Changing && !l.Moving) && !cfg.Role.IsStandby() && c.host.Room(0) == request.Accepted
+}
+
+// chooseKind reports whether the next batch is divided, and whether it is a central one that takes all requests.
+func (c *Coordinator) chooseKind(cfg *statemachine.DraftConfig) (divided, mixed bool) {
+	if !c.mayDivide(cfg) {
+		return false, true
+	}
+	divisible, others := 0, 0
+	for _, p := range c.queue {
+		if p.divisible = p.divisible && p.problem == "" && !meetsLimit(cfg, p.commands); p.divisible {
+			divisible += len(p.commands)
+		} else {
+			others++
+		}
+	}
+	r, first := &c.retry, c.queue[0]
+	if others > 0 && divisible <= fewCommands || first.divisible && (r.whole || r.all || r.alone || r.format != 0) {
+		return false, true
+	}
+	return first.divisible, false
+}
+
+// meetsLimit reports whether a command may add to a keyspace that is full.
+func meetsLimit(cfg *statemachine.DraftConfig, commands []request.Command) bool {
+	for i := 0; i < len(commands) && (cfg.Keyspaces != nil || cfg.Behind != nil); i++ {
+		if c := &commands[i]; cfg.Keyspaces != nil && cfg.Keyspaces.Refusal(c) != "" || cfg.Behind != nil && cfg.Behind.MayGrow(c) {
+			return true
+		}
+	}
+	return false
+}
+
+// take moves requests from the queue to the batch, and reports whether the batch is to be divided.
+func (b *batch) take(cfg *statemachine.DraftConfig) (divided bool) {
+	c := b.c
+	divided, mixed := c.chooseKind(cfg)
+	room := room{slots: c.node.Slots(), keys: make([]int32, c.node.Slots().Len()), commands: maxCommands}
+	if c.retry.alone {
+		room.commands = 1
+	}
+	var passed []*pending
+	for size, full := 0, false; len(c.queue) > 0 && size < maxBatchBytes && !full; {
+		p := c.pop()
+		if !mixed && p.divisible != divided {
+			passed = append(passed, p)
+			continue
+		}
+		if c.group.Knows(p.id) {
+			c.repeat(p)
+			continue
+		}
+		n := room.takes(p.commands)
+		// Only the first request is cut short. The rest of another one could not overtake later ones.
+		if full = n < len(p.commands); full && len(b.items) > 0 {
+			passed = append(passed, p)
+			break
+		}
+		divided = divided && n > 0 // a command with more keys runs alone, and locks whole tablets
+		b.requests, size = append(b.requests, p), size+p.bytes
+		b.items = append(slices.Grow(b.items, n), item{request: p, command: &p.commands[0], problem: p.problem})
+		for i := 1; i < n; i++ {
+			b.items = append(b.items, item{request: p, command: &p.commands[i]})
+		}
+	}
+	if len(passed) > 0 {
+		c.requeue(passed)
+	}
+	return divided
+}
+
+// room tells when a batch is full: before it names so many keys of a tablet that it would lock all of it.
+type room struct {
+	slots    *slot.Map
+	keys     []int32 // named so far, by the positions of their tablets
+	commands int     // that still fit
+}
+
+// takes returns how many of the first commands fit. If these are not all, the room must not be used again.
+func (r *room) takes(commands []request.Command) int {
+	count := func(database uint8, key []byte) bool {
+		at, _ := r.slots.Index(r.slots.TabletOf(database, key))
+		r.keys[at]++
+		return r.keys[at] <= txn.MaxShared
+	}
+	for i := range commands {
+		c := &commands[i]
+		if c.UsesOtherKeys() { // the scripts of a job queue name the same keys again and again
+			r.commands -= scriptCommands
+		} else if r.commands--; !c.EachKey(count) {
+			return i
+		}
+		if r.commands < 0 {
+			return i
+		}
+	}
+	return len(commands)
+}

@@ -1,0 +1,153 @@
+package coordinator
+
+import (
+	"slices"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/backlog"
+	"github.com/quorddb/quord/internal/replica/statemachine"
+	"github.com/quorddb/quord/internal/replica/txn"
+)
+
+const (
+	// centralFor is how long no batch is divided after the tablets have refused two in a row. A refused batch is wasted work.
+	centralFor = time.Second
+	// maxSkew is how far the time of a tablet may be from that of tablet 0, in milliseconds, if a command spans tablets.
+	maxSkew = 50
+)
+
+// shares takes a divided batch up to its commit.
+type shares struct {
+	division
+	batch *batch
+	// carrier is the tablet that gets the history, or nil. record is its record, and rest is that of its txn.Result.
+	carrier *part
+	record  backlog.Share
+	rest    []byte
+	bytes   int // of the outputs so far
+}
+
+// sendShares divides the batch, and sends each tablet its share.
+func (b *batch) sendShares(cfg *statemachine.DraftConfig) {
+	s := &shares{batch: b, division: division{data: b.data, byPosition: make([]*part, b.data.slots.Len())}}
+	for i := range b.items {
+		var writer uint64
+		if cfg.Cached {
+			writer = b.items[i].request.id.Origin(0)
+		}
+		s.cut(&b.items[i], writer)
+	}
+	b.phase, b.asked, b.shares = preparing, b.data.parts, s
+	common := txn.Share{
+		Format: cfg.Format, MaxValue: cfg.MaxValue, Memory: cfg.Memory, Notify: cfg.Notify, Cached: cfg.Cached, Role: cfg.Role, Time: b.data.time,
+		MaxBytes: min(maxPart, b.maxChanges()/len(b.asked)), // together they take no more memory than a central batch
+	}
+	if cfg.History != 0 && s.writes {
+		s.carrier = slices.MaxFunc(b.asked, func(p, q *part) int { return p.share.count - q.share.count })
+		s.record, common.History = backlog.Share{History: cfg.History, Kind: backlog.Carrier}, uint64(cfg.History)
+		markHistory(&s.record, s.carrier, b.asked)
+	}
+	bytes := len(s.order) * itemBytes // a node may lead all tablets
+	for _, p := range b.asked {
+		bytes += len(p.share.commands)
+	}
+	for i, p := range b.asked {
+		own := common
+		own.Seed, own.Mark, own.Commands = b.seed+uint64(i*txn.MaxShared), p.changes.History, p.share.commands
+		p.prepared = true
+		k := b.await(b.request(p, &txn.Fetch{Batch: b.id, Reserve: txn.Keys, Share: &own}), bytes, func(k *call) { s.learn(p, k) })
+		k.limit += b.c.silence.limit(b.c.node.Links, 0) // the call is a fetch and a Prepare
+	}
+}
+
+// learn handles a tablet's answer to its share.
+func (s *shares) learn(p *part, k *call) {
+	b, c := s.batch, s.batch.c
+	var r txn.Result
+	err := txn.ErrDamaged
+	if k.outcome == request.Done {
+		r, err = txn.DecodeResult(k.replies[0])
+	}
+	s.bytes += len(r.Outputs)
+	switch {
+	case k.outcome == request.Moved: // the router has learned of the split or the layout
+		b.fail()
+	case err != nil && k.outcome != request.Invalid:
+		b.unanswered(k)
+	case r.Finished >= b.id.Serial:
+		c.serial = max(c.serial, r.Finished)
+		b.fail()
+	case r.Unfit > 0:
+		s.giveUp(s.requestOf(p, int(r.Unfit)))
+	case r.Index == 0, s.bytes > maxReplies, s.spanning > 0 && s.skewed(r.Time):
+		s.giveUp(nil)
+	default:
+		p.index, p.share.outputs = r.Index, codec.NewReader(r.Outputs)
+		if p == s.carrier {
+			s.rest = r.Rest
+		}
+		if len(b.calls) == 0 {
+			s.joinAll()
+		}
+	}
+}
+
+// skewed reports whether the time at which a tablet has evaluated its share lies outside the batch, by the time of tablet 0. A TTL
+// that begins at the time of the batch would then be wrong in that tablet.
+func (s *shares) skewed(time int64) bool {
+	c := s.batch.c
+	return time < s.data.time-maxSkew || time > c.group.Time(c.node.Now)+maxSkew
+}
+
+// requestOf returns the request with the nth command of a share, counted from 1, or nil.
+func (s *shares) requestOf(p *part, n int) *pending {
+	for i := range s.batch.items {
+		it := &s.batch.items[i]
+		for _, used := range it.parts {
+			if used != p {
+				continue
+			}
+			if n--; n == 0 {
+				return it.request
+			}
+		}
+	}
+	return nil
+}
+
+// giveUp aborts the batch after a refusal. The request that has caused it, if one is known, goes into a central batch.
+func (s *shares) giveUp(cause *pending) {
+	c := s.batch.c
+	if cause != nil {
+		cause.divisible = false
+	}
+	if c.refused {
+		c.centralUntil = c.node.Now + centralFor
+	}
+	c.refused = true
+	c.stats.Refused++
+	s.batch.abort()
+}
+
+// joinAll goes on when all tablets have locked their keys. With history, the carrier still lacks its record.
+func (s *shares) joinAll() {
+	b := s.batch
+	replies := make([]byte, 0, s.bytes+4*len(b.items))
+	for i := range b.items {
+		it, start, ok := &b.items[i], len(replies), false
+		if replies, ok = s.join(it.command, replies); !ok {
+			s.giveUp(it.request)
+			return
+		}
+		it.reply = slices.Clip(replies[start:])
+	}
+	b.events, b.c.refused = s.events, false
+	if s.carrier == nil {
+		b.prepared()
+		return
+	}
+	s.record.Commands = s.history
+	b.preparePart(s.carrier, txn.Prepare{Batch: b.id, Part: 1}, append(codec.AppendBlob(nil, s.record.Append(nil)), s.rest...))
+}

@@ -1,0 +1,66 @@
+package participant
+
+import (
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/statemachine"
+	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/replica/txn"
+)
+
+// A fetch with a share waits and reserves like any other. Then the leader evaluates its commands and proposes their Prepare in one step,
+// so no other entry comes between the two.
+//
+// The replies must come from the evaluation whose changes the tablet has stored, and a second evaluation may give other ones. So a fetch
+// stays first in its queue until its Prepare has ended. A repeated one then finds the locks of its batch, also at the next leader, and is
+// refused. The coordinator repeats the batch under a new id.
+
+// preparation is a Prepare that the leader has proposed for a share. It implements tablet.Waiter.
+type preparation struct {
+	all    *Participant
+	waiter tablet.Waiter
+	result txn.Result
+	after  uint64 // the last log index before the proposal
+	ended  bool
+}
+
+// prepare evaluates the share of a fetch, and reports whether the fetch has ended. late is set if its batch is prepared or over.
+func (p *Participant) prepare(t *tabletState, f *fetch, late bool) bool {
+	g := t.group
+	var m *txn.Prepare
+	var err error
+	result := txn.Result{Finished: g.Finished()}
+	if !late && p.host.Room(g.Tablet()) == request.Accepted { // the coordinator knows which commands need room
+		m, result, err = g.EvaluateShare(p.node.Now, f.Share, f.commands)
+	}
+	if err != nil {
+		p.fail(g, f, err)
+		return true
+	}
+	if m == nil {
+		f.waiter.Ended(request.Done, [][]byte{result.Append(nil)})
+		return true
+	}
+	m.Batch = f.Batch
+	f.preparation = &preparation{all: p, waiter: f.waiter, result: result, after: g.LastIndex()}
+	o := p.host.Write(g.Tablet(), tablet.Request{
+		ID:       statemachine.RequestID{Boot: ^t.term, Number: f.Batch.Serial}, // no other leader and no Commit has this id
+		Commands: txn.Commands(txn.PrepareCommand, m.Append(nil)), Known: request.Known{Layout: request.AnyLayout}, Waiter: f.preparation,
+	})
+	if o != request.Accepted {
+		f.preparation.Ended(o, nil)
+	}
+	return f.preparation.ended
+}
+
+// Ended implements tablet.Waiter.
+func (w *preparation) Ended(o request.Outcome, replies [][]byte) {
+	w.ended, w.all.work = true, true
+	if o != request.Done {
+		w.waiter.Ended(o, nil)
+		return
+	}
+	if index, _ := txn.Number(replies[0]); index > w.after { // otherwise this Prepare has not brought the locks
+		w.result.Index = index
+	}
+	w.waiter.Ended(o, [][]byte{w.result.Append(nil)})
+}
