@@ -22,6 +22,7 @@ const (
 	fewNodes, manyNodes = 3, 12
 	// spreadTablets is the least number of tablets with which a cluster counts as spread over manyNodes.
 	spreadTablets = 2 * (manyNodes - 1)
+	splitTablets  = 32
 	// settledFor is how long a grown cluster has to be without a change.
 	settledFor = 4 * time.Second
 	// spreadsWithin is the time for all rounds of splits. With little data, each round needs half a minute of load.
@@ -42,17 +43,20 @@ type growthRow struct {
 	filled bool // the program reads the keys of Fill
 	// patience is how long the program runs on all nodes before it is measured, unless the cluster is spread earlier.
 	patience time.Duration
-	wanted   float64
+	// split replaces the growth by a new cluster with splitTablets. setting is empty, or has the arguments of `quord set`.
+	split   bool
+	setting []string
+	wanted  float64
 }
 
-var growthRows = []growthRow{
-	{"GET of one key", singleKeys(1, 0), true, spreadsWithin, 3.0},
-	{"SET of one key", singleKeys(0, 1), false, spreadsWithin, 2.6},
-	{tenKeysRow, tenKeys, true, spreadsWithin, 1.5},
-	{"24 BullMQ queues", manyQueues, false, spreadsWithin, 2.5},
-	{"24 queues, a worker each", singleWorkers, false, spreadsWithin, 2.5},
-	{"MULTI of two random keys", twoKeys, false, 0, 1.0},
-}
+var growthRows = append([]growthRow{
+	{name: "GET of one key", program: singleKeys(1, 0), filled: true, patience: spreadsWithin, wanted: 3.0},
+	{name: "SET of one key", program: singleKeys(0, 1), patience: spreadsWithin, wanted: 2.6},
+	{name: tenKeysRow, program: tenKeys, filled: true, patience: spreadsWithin, wanted: 3},
+	{name: "24 BullMQ queues", program: manyQueues, patience: spreadsWithin, wanted: 2.5},
+	{name: "24 queues, a worker each", program: singleWorkers, patience: spreadsWithin, wanted: 2.5},
+	{name: "MULTI of two random keys", program: twoKeys, wanted: 1.0},
+}, acrossRows()...)
 
 const tenKeysRow = "MGET of ten random keys"
 
@@ -60,6 +64,7 @@ const tenKeysRow = "MGET of ten random keys"
 type grown struct {
 	tablets  int
 	requests float64 // between nodes, for each operation
+	entries  float64 // in the logs, for each operation
 	failed   int64   // operations while the cluster grew
 }
 
@@ -86,6 +91,9 @@ func (g *growing) Fill(ctx context.Context, o options) error {
 
 // Prepare lets the cluster grow while the program runs at its first nodes.
 func (g *growing) Prepare(ctx context.Context, o options, l load) error {
+	if g.row.split {
+		return g.prepareSplit(ctx, l)
+	}
 	if l == onFew {
 		return nil
 	}
@@ -117,6 +125,33 @@ func (g *growing) Prepare(ctx context.Context, o options, l load) error {
 	return errors.Join(<-ended, err)
 }
 
+// prepareSplit is Prepare for a row whose tablets are given. The cluster neither splits them nor moves keys together.
+func (g *growing) prepareSplit(ctx context.Context, l load) error {
+	if l == onMany {
+		many := g.quord
+		many.nodes, many.flags = manyNodes, append([]string{"--tablets", fmt.Sprint(splitTablets)}, g.flags...)
+		if err := many.Start(ctx, 0); err != nil {
+			return err
+		}
+		err := g.Stop()
+		g.c, g.addrs = many.c, many.addrs
+		if err != nil {
+			return err
+		}
+	}
+	for _, setting := range [][]string{{"split", "never"}, {"together", "manual"}, g.row.setting} {
+		if len(setting) == 0 {
+			continue
+		}
+		if err := g.c.Do(ctx, g.c.Nodes[0], append([]string{"set"}, setting...)...); err != nil {
+			return err
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, growsWithin)
+	defer cancel()
+	return g.settle(ctx)
+}
+
 // grow adds the nodes, and waits until the cluster has settled.
 func (g *growing) grow(ctx context.Context) error {
 	for range manyNodes - fewNodes {
@@ -124,10 +159,15 @@ func (g *growing) grow(ctx context.Context) error {
 			return err
 		}
 	}
+	return g.settle(ctx)
+}
+
+// settle waits until all nodes have joined, and no tablet changes.
+func (g *growing) settle(ctx context.Context) error {
 	var joined, changed time.Time
 	tablets := 0
 	_, err := g.c.WaitStatus(ctx, g.c.Nodes[0], func(s admin.Status) bool {
-		if s.Nodes.Up < manyNodes {
+		if s.Nodes.Up < len(g.c.Nodes) {
 			return false
 		}
 		if joined.IsZero() {
@@ -143,8 +183,7 @@ func (g *growing) grow(ctx context.Context) error {
 
 // Run measures the program at all nodes. perSecond is for a second of processor time of the busiest node.
 func (g *growing) Run(ctx context.Context, o options, _ load) (m measurement, err error) {
-	const betweenNodes = "quord_peer_requests_total"
-	requests, err := g.c.Metric(ctx, betweenNodes)
+	requests, entries, err := g.counts(ctx)
 	if err != nil {
 		return m, err
 	}
@@ -171,14 +210,21 @@ func (g *growing) Run(ctx context.Context, o options, _ load) (m measurement, er
 	if err := errors.Join(err, lift(), sampling, ctx.Err()); err != nil {
 		return m, err
 	}
-	after, err := g.c.Metric(ctx, betweenNodes)
+	after, entriesAfter, err := g.counts(ctx)
 	if err != nil {
 		return m, err
 	}
 	s, err := g.c.Status(ctx, g.c.Nodes[0])
 	m.perSecond = float64(last.done-first.done) / last.busiest(first).Seconds()
-	m.grown = grown{s.Tablets.Total, (after - requests) / float64(m.operations), g.failed}
+	m.grown = grown{s.Tablets.Total, (after - requests) / float64(m.operations), (entriesAfter - entries) / float64(m.operations), g.failed}
 	return m, err
+}
+
+// counts returns the requests between nodes and the log entries so far.
+func (g *growing) counts(ctx context.Context) (requests, entries float64, err error) {
+	requests, err1 := g.c.Metric(ctx, "quord_peer_requests_total")
+	entries, err2 := g.c.Metric(ctx, "quord_log_entries_total")
+	return requests, entries, errors.Join(err1, err2)
 }
 
 // capNodes gives each node so many cores, until lift is called.
@@ -237,8 +283,8 @@ func writeGrowth(out io.Writer, o options, r *results) {
 	}
 	fmt.Fprintf(out, "%s. GOMAXPROCS=1, %s, %d connections or jobs under way for each node, values of %d B, %d keys. A measurement lasts at least %s, and %d operations for each connection or job.\n\n",
 		machine(), capped, o.each, o.size, o.keys, o.duration, leastRounds)
-	fmt.Fprintln(out, "| operations for a CPU second of the busiest node | 3 nodes | 12 nodes | multiple | tablets | requests between nodes for each | failed during the growth | wanted | |")
-	fmt.Fprintln(out, "|---|--:|--:|--:|--:|--:|--:|--:|---|")
+	fmt.Fprintln(out, "| operations for a CPU second of the busiest node | 3 nodes | 12 nodes | multiple | tablets | requests between nodes for each | log entries for each | failed during the growth | wanted | |")
+	fmt.Fprintln(out, "|---|--:|--:|--:|--:|--:|--:|--:|--:|---|")
 	for _, row := range growthRows {
 		few, _ := r.median(row.name, onFew)
 		many, ok := r.median(row.name, onMany)
@@ -250,7 +296,7 @@ func writeGrowth(out io.Writer, o options, r *results) {
 		if row.name == tenKeysRow {
 			wanted, reached = fmt.Sprintf("%s, with %.1f requests", wanted, maxMGETRequests), reached && many.grown.requests <= maxMGETRequests
 		}
-		fmt.Fprintf(out, "| %s | %.0f | %.0f | %.2f | %d → %d | %.1f → %.1f | %d | %s | %s |\n", row.name, few.perSecond, many.perSecond, multiple,
-			few.grown.tablets, many.grown.tablets, few.grown.requests, many.grown.requests, many.grown.failed, wanted, verdict(reached && many.grown.failed == 0))
+		fmt.Fprintf(out, "| %s | %.0f | %.0f | %.2f | %d → %d | %.2f → %.2f | %.2f → %.2f | %d | %s | %s |\n", row.name, few.perSecond, many.perSecond, multiple,
+			few.grown.tablets, many.grown.tablets, few.grown.requests, many.grown.requests, few.grown.entries, many.grown.entries, many.grown.failed, wanted, verdict(reached && many.grown.failed == 0))
 	}
 }
