@@ -55,7 +55,6 @@ func rulesOf(s registry.Settings) *pipeline.Rules {
 	return &pipeline.Rules{
 		Coordinator: s.Has(format.Transactions), OneLook: s.Has(format.OneLook), WatchTokens: s.Has(format.RememberedDeletions),
 		Divide: s.SplitMultiKey, Ordered: s.OrderedPipelines, Independent: s.IndependentPipelines, Unordered: s.UnorderedPipelines,
-		Enclose: s.Has(format.ReadsAmongWrites),
-		Tries:   s.Has(format.PopsAmongWrites),
+		Enclose: s.Has(format.ReadsAmongWrites), Shares: s.Has(format.DividedBatches), Tries: s.Has(format.PopsAmongWrites),
 	}
 }

@@ -45,6 +45,8 @@ type Draft struct {
 	irregular bool
 	// firstDue is the earliest expiry in the records that were put.
 	firstDue int64
+	// askedTime is set if the latest command has asked for its time.
+	askedTime bool
 }
 
 // Source is the data of the tablets before a batch. It may guess that data is absent which it has not read yet. The databases are those
@@ -154,6 +156,7 @@ type Circumstances struct {
 func (d *Draft) Evaluate(c *request.Command, at Circumstances) (reply []byte, complete bool) {
 	m := &d.context
 	m.Time, m.Seed, m.Full, m.writer, d.work = at.Time, at.Seed, at.Full, at.Writer, 0
+	d.askedTime = false
 	for {
 		begun := m.Time
 		if reply, complete = d.evaluate(c); m.Time == begun {
@@ -510,6 +513,7 @@ func (v *draftView) Now() int64 {
 	if v.fieldsTime != 0 {
 		return v.fieldsTime
 	}
+	v.draft.askedTime = true
 	return v.now
 }
 

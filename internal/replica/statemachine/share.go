@@ -19,7 +19,7 @@ const maxShareWork = 16 << 20
 // EvaluateShare evaluates the commands of a share over the applied state, which r describes. It returns the Prepare without its batch,
 // and the Result without its index. If the share is refused, the Prepare is nil. The error is that of the store.
 func (a *Applier) EvaluateShare(r *ReadContext, s *txn.Share, commands []txn.Shared) (*txn.Prepare, txn.Result, error) {
-	result := txn.Result{Finished: a.state.batch.finished, Time: r.Time}
+	result := txn.Result{Finished: a.state.batch.finished}
 	data, ok := a.machine.(*Data)
 	if !ok || a.state.Format() < s.Format {
 		return nil, result, nil
@@ -29,11 +29,11 @@ func (a *Applier) EvaluateShare(r *ReadContext, s *txn.Share, commands []txn.Sha
 		Source: source, Store: noStore{}, Layout: data.layout, MaxWork: maxShareWork,
 		Format: s.Format, MaxValue: s.MaxValue, Memory: s.Memory, Notify: s.Notify, Cached: s.Cached, History: history.ID(s.History), Role: s.Role,
 	})
-	outputs, unfit, complete := d.evaluateShare(s, commands, r.Time)
+	d.evaluateShare(s, commands, r.Time, &result)
 	if err := source.view.err; err != nil {
 		return nil, result, fmt.Errorf("read for a transaction: %w", err)
 	}
-	if result.Unfit = uint32(unfit); !complete {
+	if result.Unfit != 0 {
 		return nil, result, nil
 	}
 	changes, err := d.Changes()
@@ -41,7 +41,7 @@ func (a *Applier) EvaluateShare(r *ReadContext, s *txn.Share, commands []txn.Sha
 		return nil, result, err
 	}
 	p := &txn.Prepare{Basis: a.state.basis(), Time: r.Time, Checks: source.checks}
-	changes.Time, changes.History, result.Outputs = r.Time, s.Mark, outputs
+	changes.Time, changes.History = r.Time, s.Mark
 	if s.History != 0 && len(s.Mark) == 0 {
 		p.Changes, result.Rest = changes.AroundHistory()
 	} else if !changes.Empty() {
@@ -50,8 +50,8 @@ func (a *Applier) EvaluateShare(r *ReadContext, s *txn.Share, commands []txn.Sha
 	return p, result, nil
 }
 
-// evaluateShare returns Outputs and Unfit of the txn.Result, and whether it has evaluated all commands. now is the tablet's time.
-func (d *Draft) evaluateShare(s *txn.Share, commands []txn.Shared, now int64) (outputs []byte, unfit int, complete bool) {
+// evaluateShare sets the Time of a result, and either Outputs or Unfit. now is the tablet's time.
+func (d *Draft) evaluateShare(s *txn.Share, commands []txn.Shared, now int64, result *txn.Result) {
 	twoTimes := s.Time != now && slices.ContainsFunc(commands, func(c txn.Shared) bool { return c.Origin.Spans })
 	outputs, work := make([]byte, 0, 16*len(commands)), 0
 	for i := range commands {
@@ -62,6 +62,9 @@ func (d *Draft) evaluateShare(s *txn.Share, commands []txn.Shared, now int64) (o
 		}
 		var out txn.Output
 		out.Reply, _ = d.Evaluate(&c.Command, at) // the source never guesses
+		if c.Origin.Spans && d.askedTime {
+			result.Time = now
+		}
 		lost := false
 		if d.context.history != nil {
 			out.History, lost = d.context.history.Commands()
@@ -69,15 +72,17 @@ func (d *Draft) evaluateShare(s *txn.Share, commands []txn.Shared, now int64) (o
 		// With two times, one command might see a key expired, and the next one alive again.
 		mayReturn := twoTimes && d.firstDue <= max(s.Time, now)
 		if d.irregular || d.Err() != nil || lost || mayReturn || len(out.Reply) > s.MaxBytes {
-			return nil, i + 1, false
+			result.Unfit = uint32(i + 1)
+			return
 		}
 		out.History, out.Events = out.History[recorded:], d.Events()[events:]
 		outputs, work = out.Append(outputs), work+d.Work()
 		if max(len(outputs), d.Bytes()) > s.MaxBytes || work > maxShareWork {
-			return nil, i + 1, false
+			result.Unfit = uint32(i + 1)
+			return
 		}
 	}
-	return outputs, 0, true
+	result.Outputs = outputs
 }
 
 // errBeyondTablet ends a command in a share that needs more than its own key.

@@ -79,7 +79,9 @@ func AppendShared(dst []byte, o Origin, database uint8, name []byte, args [][]by
 // Decode returns the commands of the share, which alias it.
 func (s *Share) Decode() (list []Shared, err error) {
 	r := codec.NewReader(s.Commands)
-	for args := [][]byte(nil); len(r.Rest()) > 0; {
+	expected := min(len(s.Commands)/32, MaxShared/8)
+	list = make([]Shared, 0, expected)
+	for args := make([][]byte, 0, 3*expected); len(r.Rest()) > 0; {
 		head, writer, first := below(&r, 2*sharedSpans), r.Uvarint(), len(args)
 		for range r.Count(1) {
 			args = append(args, r.Blob())
@@ -104,9 +106,10 @@ const MaxShared = maxLockedKeys
 type Result struct {
 	// Index is the log index at which the keys were locked, or 0 if the tablet has refused the share.
 	Index uint64
-	// Finished and Time are as in an Answer.
+	// Finished is as in an Answer.
 	Finished uint64
-	Time     int64
+	// Time is the tablet time if a command has used Share.Time instead, and otherwise 0.
+	Time int64
 	// Unfit is 0, or 1 plus the position of the command that is the reason for the refusal. Only the coordinator can evaluate it.
 	Unfit uint32
 	// Outputs holds an encoded Output for each command.

@@ -1,6 +1,8 @@
 package coordinator
 
 import (
+	"slices"
+
 	"github.com/quorddb/quord/internal/base/codec"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -27,47 +29,63 @@ type division struct {
 
 // share is the state of a part in a divided batch.
 type share struct {
-	commands []byte // for txn.Share.Commands
-	count    int
-	outputs  codec.Reader
+	commands     []byte // for txn.Share.Commands
+	count, bytes int    // of these commands
+	outputs      codec.Reader
 }
 
-// inner returns the commands of a transaction. ok is false for another command.
-func inner(c *request.Command) (commands []request.Command, ok bool) {
-	if c.Spec.Flags&eval.Nested == 0 {
-		return nil, false
+// cut divides the commands of items into shares, and returns about their size. If cached is set, they name their writers.
+func (d *division) cut(items []item, cached bool) (bytes int) {
+	d.byPosition, d.order = make([]*part, d.data.slots.Len()), make([]*part, 0, 2*len(items))
+	for i := range items {
+		bytes += d.place(&items[i])
 	}
-	t, _ := c.Transaction() // a damaged one is not divisible
-	return t.Commands, true
+	memory := make([]byte, bytes)
+	for _, p := range d.data.parts {
+		p.share.commands, memory = memory[:0:p.share.bytes], memory[p.share.bytes:]
+	}
+	for i := range items {
+		it := &items[i]
+		parts, origin := it.parts, txn.Origin{RESP3: it.command.RESP3}
+		if origin.Spans = slices.ContainsFunc(parts, func(p *part) bool { return p != parts[0] }); origin.Spans {
+			d.spanning++
+		}
+		if cached {
+			origin.Writer = it.request.id.Origin(0)
+		}
+		it.command.Each(func(s *eval.Spec, database uint8, args [][]byte) {
+			for words := range slices.Chunk(args[1:], wordsOfKey(s, args)) {
+				to := &parts[0].share
+				to.commands, parts = txn.AppendShared(to.commands, origin, database, args[0], words), parts[1:]
+			}
+		})
+	}
+	return bytes
 }
 
-// cut adds the command of an item to the shares. writer is that of txn.Origin.
-func (d *division) cut(it *item, writer uint64) {
-	c, first, slots := it.command, len(d.order), d.data.slots
-	origin := txn.Origin{RESP3: c.RESP3, Writer: writer}
-	c.EachKey(func(database uint8, key []byte) bool {
-		t := slots.TabletOf(database, key)
-		at, _ := slots.Index(t)
-		if d.byPosition[at] == nil {
-			d.byPosition[at] = d.data.part(t)
-		}
-		d.order = append(d.order, d.byPosition[at])
-		origin.Spans = origin.Spans || d.byPosition[at] != d.order[first]
-		return true
-	})
-	it.parts, d.writes = d.order[first:], d.writes || c.Spec.IsWrite()
-	if origin.Spans {
-		d.spanning++
-	}
-	parts := it.parts
-	c.Each(func(s *eval.Spec, database uint8, args [][]byte) {
-		words := wordsOfKey(s, args)
-		for rest := args[1:]; len(rest) > 0; rest, parts = rest[words:], parts[1:] {
-			to := &parts[0].share
-			to.commands = txn.AppendShared(to.commands, origin, database, args[0], rest[:words])
-			to.count++
+// place finds the tablet of each key of an item, and returns about the bytes that the item adds to their shares.
+func (d *division) place(it *item) (bytes int) {
+	const headBytes, lengthBytes = 12, 2
+	first, slots := len(d.order), d.data.slots
+	it.command.Each(func(s *eval.Spec, database uint8, args [][]byte) {
+		key, _, _ := s.KeyRange(args)
+		for words := range slices.Chunk(args[1:], wordsOfKey(s, args)) {
+			t, size := slots.TabletOf(database, words[key-1]), headBytes+len(args[0])
+			for _, w := range words {
+				size += lengthBytes + len(w)
+			}
+			at, _ := slots.Index(t)
+			if d.byPosition[at] == nil {
+				d.byPosition[at] = d.data.part(t)
+			}
+			p := d.byPosition[at]
+			p.share.count++
+			p.share.bytes += size
+			d.order, bytes = append(d.order, p), bytes+size
 		}
 	})
+	it.parts, d.writes = d.order[first:], d.writes || it.command.Spec.IsWrite()
+	return bytes
 }
 
 // wordsOfKey returns how many arguments of a command go with each of its keys.
@@ -80,10 +98,11 @@ func wordsOfKey(s *eval.Spec, args [][]byte) int {
 
 // join appends the reply to the next command that was cut. ok is false if only a central batch can tell the reply.
 func (d *division) join(c *request.Command, out []byte) (_ []byte, ok bool) {
-	commands, nested := inner(c)
-	if !nested {
+	if c.Spec.Flags&eval.Nested == 0 {
 		return d.joinKeys(c, out)
 	}
+	t, _ := c.Transaction() // a damaged one is not divisible
+	commands := t.Commands
 	out = resp.AppendArray(out, len(commands))
 	for i := range commands {
 		start := len(out)

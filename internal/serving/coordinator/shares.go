@@ -14,8 +14,8 @@ import (
 const (
 	// centralFor is how long no batch is divided after the tablets have refused two in a row. A refused batch is wasted work.
 	centralFor = time.Second
-	// maxSkew is how far the time of a tablet may be from that of tablet 0, in milliseconds, if a command spans tablets.
-	maxSkew = 50
+	// maxSkew is how far the time of a tablet may be from that of tablet 0, in milliseconds, if a command uses the time of the batch.
+	maxSkew = 100
 )
 
 // shares takes a divided batch up to its commit.
@@ -31,14 +31,8 @@ type shares struct {
 
 // sendShares divides the batch, and sends each tablet its share.
 func (b *batch) sendShares(cfg *statemachine.DraftConfig) {
-	s := &shares{batch: b, division: division{data: b.data, byPosition: make([]*part, b.data.slots.Len())}}
-	for i := range b.items {
-		var writer uint64
-		if cfg.Cached {
-			writer = b.items[i].request.id.Origin(0)
-		}
-		s.cut(&b.items[i], writer)
-	}
+	s := &shares{batch: b, division: division{data: b.data}}
+	bytes := s.cut(b.items, cfg.Cached)
 	b.phase, b.asked, b.shares = preparing, b.data.parts, s
 	common := txn.Share{
 		Format: cfg.Format, MaxValue: cfg.MaxValue, Memory: cfg.Memory, Notify: cfg.Notify, Cached: cfg.Cached, Role: cfg.Role, Time: b.data.time,
@@ -49,10 +43,7 @@ func (b *batch) sendShares(cfg *statemachine.DraftConfig) {
 		s.record, common.History = backlog.Share{History: cfg.History, Kind: backlog.Carrier}, uint64(cfg.History)
 		markHistory(&s.record, s.carrier, b.asked)
 	}
-	bytes := len(s.order) * itemBytes // a node may lead all tablets
-	for _, p := range b.asked {
-		bytes += len(p.share.commands)
-	}
+	bytes += len(s.order) * itemBytes // each call may wait for all shares, because one node may lead all tablets
 	for i, p := range b.asked {
 		own := common
 		own.Seed, own.Mark, own.Commands = b.seed+uint64(i*txn.MaxShared), p.changes.History, p.share.commands
@@ -81,7 +72,7 @@ func (s *shares) learn(p *part, k *call) {
 		b.fail()
 	case r.Unfit > 0:
 		s.giveUp(s.requestOf(p, int(r.Unfit)))
-	case r.Index == 0, s.bytes > maxReplies, s.spanning > 0 && s.skewed(r.Time):
+	case r.Index == 0, s.bytes > maxReplies, r.Time != 0 && s.skewed(r.Time):
 		s.giveUp(nil)
 	default:
 		p.index, p.share.outputs = r.Index, codec.NewReader(r.Outputs)
@@ -134,7 +125,10 @@ func (s *shares) giveUp(cause *pending) {
 // joinAll goes on when all tablets have locked their keys. With history, the carrier still lacks its record.
 func (s *shares) joinAll() {
 	b := s.batch
-	replies := make([]byte, 0, s.bytes+4*len(b.items))
+	replies := make([]byte, 0, 16*len(b.items))
+	if s.carrier != nil {
+		s.history = make([]byte, 0, s.bytes)
+	}
 	for i := range b.items {
 		it, start, ok := &b.items[i], len(replies), false
 		if replies, ok = s.join(it.command, replies); !ok {

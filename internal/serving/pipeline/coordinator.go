@@ -6,6 +6,7 @@ import (
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/txn"
 )
 
 // The coordinator executes commands on any keys. Its request waits for all earlier commands, and all later ones wait for it. It
@@ -25,6 +26,8 @@ type Rules struct {
 	Independent bool
 	// Unordered lets every write on one tablet overtake the commands on others, unless it may use keys that it does not name.
 	Unordered bool
+	// Shares is set if the coordinator lets the tablets evaluate commands on single keys.
+	Shares bool
 	// OneLook is set if the tablets know _look. Then Floors may save the second look, and a transaction that only reads is divided.
 	OneLook bool
 	// WatchTokens is set if the tablets know _watch.
@@ -141,10 +144,23 @@ func (p *Plan) coordinate(first, last int) (changed bool) {
 	for last+1 < len(p.calls) && together(last) {
 		last++
 	}
+	for first > 0 && p.ridesAlong(&p.calls[first-1]) {
+		first--
+	}
+	for last+1 < len(p.calls) && p.ridesAlong(&p.calls[last+1]) {
+		last++
+	}
 	for i := first; i <= last; i++ {
 		if k := &p.calls[i]; !k.coordinated && k.untouched() && !p.staysAtTablet(k.whole()) {
 			k.coordinated, changed = true, true
 		}
 	}
 	return changed
+}
+
+// ridesAlong reports whether a command costs less in the coordinator's request beside it than in a wave of its own. That holds for
+// a short command that its tablet evaluates, in a plan that is too short to fill requests to the tablets.
+func (p *Plan) ridesAlong(k *call) bool {
+	return p.rules.Shares && len(p.calls) <= maxGap && k.divided == nil && k.open() && k.run.request.Level.Kind == request.Leader &&
+		k.command().Spec.Flags&(eval.Fast|eval.PlainStore|eval.Serial) != 0 && txn.Divisible(k.run.commands[k.at:k.at+1])
 }

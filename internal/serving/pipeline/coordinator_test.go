@@ -155,7 +155,7 @@ func TestSeveralTabletsActAsOne(t *testing.T) {
 		c.chance, c.rules = r, Rules{Coordinator: true, Divide: r.IntN(4) == 0, Ordered: r.IntN(4) == 0, OneLook: seed%3 > 0}
 		c.rules.Independent = !c.rules.Ordered && seed%2 == 0
 		c.rules.Unordered = !c.rules.Ordered && seed%4 == 1
-		c.rules.Enclose = seed%5 > 1
+		c.rules.Enclose, c.rules.Shares = seed%5 > 1, seed%7 > 3
 		splits := c.splitAndLoseScripts(r)
 		key := func() string { return fmt.Sprint("k", r.IntN(12)) }
 		for range 4 {
