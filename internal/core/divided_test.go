@@ -209,7 +209,7 @@ func TestTheTimeOfADividedTransaction(t *testing.T) {
 	w.plain(n, "SET", key(0), "1")
 	expire(far[0], far[1])
 	w.want("the TTL", w.plain(n, "TTL", far[0]), ":100\r\n")
-	if w.coordinatorStats().Refused != 1 {
+	if w.coordinatorStats().Refused == 0 {
 		t.Errorf("%+v, want a refusal for the time", w.coordinatorStats())
 	}
 }

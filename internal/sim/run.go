@@ -107,6 +107,8 @@ type Result struct {
 	Pipelines Pipelines
 	// Transactions counts the operations of the Transactors that had a reply, and Watches the EXECs of their watchers.
 	Transactions, Watches int
+	// Divided and Central are those of the Transactors.
+	Divided, Central uint64
 	// Followed counts the transactions that the reader of the feed has replayed, and Restored the backups from which it has restored moments.
 	Followed, Restored int
 	// Scans counts the checked replies of the Scanners, and ScansMoving those of them that have met a move.
@@ -216,6 +218,7 @@ func (r *run) result(plan []Fault, settled time.Duration) *Result {
 	}
 	if r.transactions != nil {
 		res.Transactions, res.Watches = r.transactions.History.Done, r.transactions.Watches
+		res.Divided, res.Central = r.transactions.Divided, r.transactions.Central
 	}
 	if r.carts != nil {
 		res.Hints = r.carts.Hinted

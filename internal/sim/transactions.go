@@ -19,6 +19,8 @@ type Transactions struct {
 	History *serial.History
 	// Watches counts the replies to EXEC that the watchers have checked.
 	Watches int
+	// Divided and Central are the most commands that one process was seen to commit in each kind of batch.
+	Divided, Central uint64
 
 	w       *World
 	think   time.Duration
@@ -49,9 +51,18 @@ func (t *Transactions) pause(chance *rand.Rand) {
 			t.pause(chance)
 			return
 		}
+		if t.History.Done%8 == 0 {
+			t.countBatches(m)
+		}
 		rules := m.proc.core.Rules()
 		t.execute(m, t.History.Begin(chance, rules.Coordinator && !rules.Divide, t.w.now), func() { t.pause(chance) })
 	})
+}
+
+// countBatches updates Divided and Central. A process takes its counts with it, so they are read again and again.
+func (t *Transactions) countBatches(m *Machine) {
+	s := m.Core().Metrics().Coordinator
+	t.Divided, t.Central = max(t.Divided, s.Divided), max(t.Central, s.Commands-s.Divided)
 }
 
 // execute sends an operation to a machine, records its outcome, and calls then.

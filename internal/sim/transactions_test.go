@@ -19,6 +19,9 @@ func TestTransactionsAreStrictlySerializable(t *testing.T) {
 			for _, v := range res.Violations {
 				t.Error(v)
 			}
+			if res.Divided == 0 || res.Central == 0 {
+				t.Errorf("%d commands in divided batches and %d in central ones, want both kinds", res.Divided, res.Central)
+			}
 			if res.Transactions < 200 || res.Watches < 20 {
 				t.Errorf("only %d operations and %d EXECs of watchers had a reply", res.Transactions, res.Watches)
 			}

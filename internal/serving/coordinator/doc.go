@@ -1,7 +1,7 @@
 // Package coordinator executes commands, transactions and scripts whose keys are in several tablets. They are strictly serializable.
 //
 // The coordinator is the leader of tablet 0. It executes requests in order, like Redis, and commits a whole batch of them with one two-phase
-// commit. So fifty jobs on a hot queue share three commits. A batch takes these steps:
+// commit. So fifty jobs on a hot queue share three commits. A central batch takes these steps:
 //
 //	fetch      The leaders of the tablets return records and pages of elements, and reserve their keys (package participant).
 //	evaluate   A pass evaluates all commands over a statemachine.Draft. Data that is not there yet counts as absent: a guess. Then all
@@ -11,6 +11,14 @@
 //	commit     An entry in tablet 0 decides, and stores the replies for retries. Then the clients are answered, and the next batch begins.
 //	publish    If the batch has messages for subscribers, it first waits for their delivery, with its keys locked (package notices).
 //	finish     An entry in each of the tablets applies the changes, and unlocks the keys.
+//
+// Most commands need no data of another tablet (txn.Divisible). They form divided batches, in which one step replaces the first three:
+//
+//	share      The leader of each tablet gets the commands on its keys. It evaluates them, proposes the Prepare, and returns their replies,
+//	           events and history. The coordinator joins these in the order of the commands. With history, a further Prepare brings the
+//	           whole record to one tablet, so the feed sees no difference.
+//
+// If a leader refuses its share, the batch is aborted. The request that has caused this, or all of them, then go into a central batch.
 //
 // A batch that fails is repeated under a new id, and reads again. After a failed validation it reserves whole tablets, so that only a fault
 // can fail it again. If a tablet is silent, the batch is repeated without the commands that need it. These end with request.Busy, and
@@ -27,7 +35,8 @@
 //   - A request that ends with request.Busy or request.NotLeader is in no batch that may be committed.
 //   - Fetched data needs no lease and no reservation to be safe. Prepare validates all of it.
 //
-// The files: coordinator has the events and the queue; batch the steps up to the evaluation, and commit the rest; evaluation the passes;
+// The files: coordinator has the events and the queue; selection the requests of the next batch; division and shares a divided batch;
+// batch the steps up to the evaluation, and commit the rest; evaluation the passes;
 // fetched the data of a batch, pages that of one collection, and watched that of watched keys;
 // cache the pages that outlive a batch; calls the requests to tablets
 // and their silence; holds the turns of searches and moves; reply the way back to the client; stats the counts for operators.

@@ -28,6 +28,7 @@ const (
 // evaluation evaluates the commands of a batch in passes.
 type evaluation struct {
 	items []item
+	marks []statemachine.Mark // the state of the draft before each item
 	data  *fetched
 	draft *statemachine.Draft
 	seed  uint64
@@ -49,11 +50,10 @@ type item struct {
 	// problem is an error that replaces the evaluation, or empty.
 	problem string
 
-	before statemachine.Mark
-	reply  []byte // nil if the command is not executed
-	last   bool   // the later commands of its request are not executed
-	parts  []*part
-	work   int
+	reply []byte // nil if the command is not executed
+	last  bool   // the later commands of its request are not executed
+	parts []*part
+	work  int
 }
 
 // wantDeclared asks for the keys that the commands name. A key takes its memory before it is fetched. So a command with too many keys is
@@ -105,6 +105,9 @@ func (e *evaluation) heavy() bool {
 
 // pass evaluates all commands that are not confirmed.
 func (e *evaluation) pass() {
+	if e.marks == nil {
+		e.marks = make([]statemachine.Mark, len(e.items))
+	}
 	e.undo(e.confirmed)
 	e.data.dropWants()
 	e.incomplete, e.needsAll = len(e.items), false
@@ -113,7 +116,7 @@ func (e *evaluation) pass() {
 	for i := range e.items {
 		it := &e.items[i]
 		if i >= e.confirmed {
-			it.before, e.evaluated = e.draft.Mark(), i+1
+			e.marks[i], e.evaluated = e.draft.Mark(), i+1
 			if !e.evaluate(i) {
 				e.incomplete = min(e.incomplete, i)
 			}
@@ -140,7 +143,7 @@ func (e *evaluation) maxChanges() int {
 // undo undoes the items from an index on.
 func (e *evaluation) undo(from int) {
 	if from < e.evaluated {
-		e.draft.Undo(e.items[from].before)
+		e.draft.Undo(e.marks[from])
 		e.evaluated = from
 	}
 }
@@ -179,10 +182,10 @@ func (e *evaluation) evaluate(i int) (complete bool) {
 	e.needsAll = u.needsAll && !e.data.all && len(e.data.silent) == 0
 	switch memory := e.draft.Memory(); {
 	case u.refused || u.needsAll && !e.data.all:
-		e.draft.Undo(it.before)
+		e.draft.Undo(e.marks[i])
 		return complete
 	case len(reply) > cmp.Or(memory.Limit, maxReply):
-		e.draft.Undo(it.before)
+		e.draft.Undo(e.marks[i])
 		reply = resp.AppendError(nil, memory.Named(fmt.Sprintf(
 			"ERR the command has no effect, because its keys are in several tablets and its reply takes more than %d MiB", cmp.Or(memory.Limit, maxReply)>>20)))
 	}

@@ -1,8 +1,6 @@
 package coordinator
 
 import (
-	"slices"
-
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -69,6 +67,7 @@ func (b *batch) take(cfg *statemachine.DraftConfig) (divided bool) {
 		room.commands = 1
 	}
 	var passed []*pending
+	commands := 0
 	for size, full := 0, false; len(c.queue) > 0 && size < maxBatchBytes && !full; {
 		p := c.pop()
 		if !mixed && p.divisible != divided {
@@ -81,21 +80,30 @@ func (b *batch) take(cfg *statemachine.DraftConfig) (divided bool) {
 		}
 		n := room.takes(p.commands)
 		// Only the first request is cut short. The rest of another one could not overtake later ones.
-		if full = n < len(p.commands); full && len(b.items) > 0 {
+		if full = n < len(p.commands); full && commands > 0 {
 			passed = append(passed, p)
 			break
 		}
 		divided = divided && n > 0 // a command with more keys runs alone, and locks whole tablets
-		b.requests, size = append(b.requests, p), size+p.bytes
-		b.items = append(slices.Grow(b.items, n), item{request: p, command: &p.commands[0], problem: p.problem})
-		for i := 1; i < n; i++ {
-			b.items = append(b.items, item{request: p, command: &p.commands[i]})
-		}
+		b.requests, size, commands = append(b.requests, p), size+p.bytes, commands+max(n, 1)
 	}
 	if len(passed) > 0 {
 		c.requeue(passed)
 	}
+	b.items = itemsOf(b.requests, commands)
 	return divided
+}
+
+// itemsOf returns the items for the first n commands of some requests.
+func itemsOf(requests []*pending, n int) []item {
+	items := make([]item, 0, n)
+	for _, p := range requests {
+		items = append(items, item{request: p, command: &p.commands[0], problem: p.problem})
+		for i := 1; i < len(p.commands) && len(items) < n; i++ {
+			items = append(items, item{request: p, command: &p.commands[i]})
+		}
+	}
+	return items
 }
 
 // room tells when a batch is full: before it names so many keys of a tablet that it would lock all of it.
