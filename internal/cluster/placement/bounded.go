@@ -18,7 +18,6 @@ const slack = 1.15
 // spreader assigns the targets of a Map.
 type spreader struct {
 	*Map
-	start []int32 // for each tablet, by its index in slots: the first token at or after its point
 	order []int32 // indices of the tablets: from the earliest splits to the latest ones
 	rank  int     // the targets that are being assigned: 0 for the first ones
 	// next leads from the token of a full node to a later token. All nodes between them are full.
@@ -28,9 +27,9 @@ type spreader struct {
 	zones        int       // number of zones in which each tablet has targets
 }
 
-func (m *Map) spread(start []int32) {
+func (m *Map) spread() {
 	s := spreader{
-		Map: m, start: start, order: bySplits(m.slots), next: make([]int32, len(m.circle.at)),
+		Map: m, order: bySplits(m.slots), next: make([]int32, len(m.circle.at)),
 		fair: m.fair(m.width), zones: min(m.width, m.circle.zones),
 	}
 	s.leads, s.holds = bounds(m.fair(1)), bounds(s.fair)

@@ -5,7 +5,7 @@
 // ring (Chord's virtual nodes, SIGCOMM 2001, section 6.1). The targets of a tablet are the first N distinct nodes
 // clockwise from its point that are not full, in distinct zones while there are enough (consistent hashing with bounded
 // loads). Targets are only the desired placement. The tablet's descriptor lists its actual replicas, and this package does
-// not change it.
+// not change it. A Diversion replaces the targets whose disks are full, and may exceed the bounds below.
 //
 // Departs from the paper: a token is not simply the hash of an address and a number. Choose selects each token among
 // Candidates hashes of the node's public key, so that all nodes get an even load. The result is a list of token

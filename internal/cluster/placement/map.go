@@ -17,6 +17,7 @@ type Map struct {
 	circle  *circle
 	targets []int32 // node numbers, width for each tablet, by its index in slots
 	load    []Load  // of each node
+	start   []int32 // for each tablet, by its index in slots: the first token at or after its point
 }
 
 // Load is a node's share of the tablets.
@@ -45,17 +46,17 @@ func NewMap(tokens []ring.Token, slots *slot.Map, replicas int, zone ZoneOf) (*M
 		slots: slots, width: min(replicas, len(c.nodes)), circle: c, load: make([]Load, len(c.nodes)),
 	}
 	m.targets = make([]int32, slots.Len()*m.width)
-	start := make([]int32, slots.Len())
+	m.start = make([]int32, slots.Len())
 	for i, t := range sorted {
 		m.load[c.at[i]].Tokens++
 		previous := sorted[(i+len(sorted)-1)%len(sorted)].ID
 		after := before(previous, slots)
 		for k := range points(previous, t.ID, slots) {
-			start[(after+1+k)%slots.Len()] = int32(i)
+			m.start[(after+1+k)%slots.Len()] = int32(i)
 		}
 	}
 	if len(sorted) > 0 {
-		m.spread(start)
+		m.spread()
 	}
 	return m, nil
 }

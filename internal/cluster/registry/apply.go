@@ -62,6 +62,10 @@ func (r *Registry) apply(c Command, at int64) *Error {
 		return r.remove(c.Remove.ID, c.Remove.Force, at)
 	case c.Replace != nil:
 		return r.replaceDead(c.Replace, at)
+	case c.Divert != nil:
+		return r.divert(c.Divert)
+	case c.SetWeight != nil:
+		return r.setWeight(c.SetWeight)
 	case c.Restart != nil:
 		return r.restart(c.Restart)
 	case c.SetParameters != nil:
@@ -281,6 +285,7 @@ func (r *Registry) replaceDead(c *Replace, at int64) *Error {
 	}
 	by.ReplacedKey, by.Tokens, by.Weight = dead.ringKey(), dead.Tokens, dead.Weight
 	r.members[k] = by
+	r.inheritDiversions(c)
 	r.removeAt(i, at)
 	return nil
 }
@@ -289,6 +294,7 @@ func (r *Registry) replaceDead(c *Replace, at int64) *Error {
 func (r *Registry) removeAt(i int, at int64) {
 	id := r.members[i].ID
 	r.members = slices.Delete(r.members, i, i+1)
+	r.pruneDiversions()
 	if len(r.removed) == MaxRemoved {
 		r.removed = slices.Delete(r.removed, 0, 1)
 	}

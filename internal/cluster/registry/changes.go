@@ -73,7 +73,7 @@ func (h *History) Add(r *Registry) (settingsChanged bool) {
 		for name := range names {
 			if !bytes.Equal(oldFields[name], h.fields[name]) {
 				h.fieldAt[name] = r.revision
-				settingsChanged = settingsChanged || name != "revision" && name != "ring" && name != "slots"
+				settingsChanged = settingsChanged || name != "revision" && name != "ring" && name != "slots" && name != "diversions"
 				if name != "revision" && name != "parameters" && name != "users" && name != "join_tokens" {
 					h.changed = r.revision
 				}

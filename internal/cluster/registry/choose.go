@@ -24,14 +24,19 @@ func (r *Registry) Choose(key ed25519.PublicKey, zone string, perWeight int, wei
 	if r.cluster.IsZero() {
 		replicas = DefaultSettings().Replicas
 	}
+	shape := placement.Shape{Slots: slot.Uniform(balancedTablets), Replicas: replicas, Zone: r.zonesWith(key, zone)}
+	taken := r.Tokens(func(m *Member) bool { return m.State != Leaving })
+	tokens, err = placement.Choose(key, n, taken, shape)
+	return tokens, r.ring, err
+}
+
+// zonesWith returns the zones of the members, and that of the node with a key.
+func (r *Registry) zonesWith(key ed25519.PublicKey, zone string) placement.ZoneOf {
 	self := ident.NodeOf(key)
-	shape := placement.Shape{Slots: slot.Uniform(balancedTablets), Replicas: replicas, Zone: func(id ident.NodeID) string {
+	return func(id ident.NodeID) string {
 		if id == self {
 			return zone
 		}
 		return r.Zone(id)
-	}}
-	taken := r.Tokens(func(m *Member) bool { return m.State != Leaving })
-	tokens, err = placement.Choose(key, n, taken, shape)
-	return tokens, r.ring, err
+	}
 }

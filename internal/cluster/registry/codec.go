@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/cluster/placement"
 	"github.com/quorddb/quord/internal/cluster/policy"
 	"github.com/quorddb/quord/internal/redis/acl"
 )
@@ -47,6 +48,8 @@ type encoded struct {
 	Users    acl.Users       `json:"users,omitzero"`
 
 	Authorities Authorities `json:"authorities,omitzero"`
+
+	Diversions []placement.Diversion `json:"diversions,omitempty"`
 }
 
 // decodeSlots returns the tablets that begin at the given slots, of a cluster that began with the given number of tablets;
@@ -65,7 +68,7 @@ func decodeSlots(first []uint16, tablets int) (*slot.Map, error) {
 
 // Encode returns the encoded registry. Equal registries have equal bytes.
 func (r *Registry) Encode() []byte {
-	e := encoded{r.cluster, r.revision, r.ring, r.settings, nil, r.members, r.removed, r.former, r.restarts, r.tokens, r.parameters, r.layout, r.withdrawn, r.move, r.rescue, r.released, r.policies, r.users, r.authorities}
+	e := encoded{r.cluster, r.revision, r.ring, r.settings, nil, r.members, r.removed, r.former, r.restarts, r.tokens, r.parameters, r.layout, r.withdrawn, r.move, r.rescue, r.released, r.policies, r.users, r.authorities, r.diversions}
 	if r.slots != nil && !r.slots.Equal(slot.Uniform(r.settings.Tablets)) {
 		e.Slots = r.slots.First()
 	}
@@ -102,7 +105,7 @@ func Decode(b []byte) (*Registry, error) {
 
 // registry returns the registry, or an error if it breaks an invariant.
 func (e *encoded) registry() (*Registry, error) {
-	r := &Registry{e.Cluster, e.Revision, e.Ring, e.Settings, nil, e.Members, e.Removed, e.Former, e.Restarts, e.Tokens, e.Parameters, e.Layout, e.Withdrawn, e.Move, e.Rescue, e.Released, e.Policies, e.Users, e.Authorities}
+	r := &Registry{e.Cluster, e.Revision, e.Ring, e.Settings, nil, e.Members, e.Removed, e.Former, e.Restarts, e.Tokens, e.Parameters, e.Layout, e.Withdrawn, e.Move, e.Rescue, e.Released, e.Policies, e.Users, e.Authorities, e.Diversions}
 	if err := r.validate(); err != nil {
 		return nil, fmt.Errorf("decode registry: %w", err)
 	}
@@ -172,6 +175,9 @@ func unmarshal(b []byte, into any) error {
 func (r *Registry) validate() error {
 	if err := r.authorities.check(r.settings); err != nil {
 		return err
+	}
+	if refusal := r.checkDiversions(r.diversions); refusal != nil {
+		return refusal
 	}
 	if r.cluster.IsZero() {
 		if r.revision != 0 || r.ring != 0 || r.settings != (Settings{}) || len(r.members)+len(r.removed)+len(r.former)+len(r.restarts)+len(r.tokens)+len(r.parameters)+len(r.policies)+len(r.users.List)+len(r.released) != 0 || r.move != (Move{}) || r.rescue != (Rescue{}) || r.layout != nil || r.withdrawn != (Withdrawn{}) {

@@ -46,6 +46,9 @@ type Command struct {
 
 	ChangeAuthorities *ChangeAuthorities `json:"change_authorities,omitempty"`
 
+	Divert    *Divert    `json:"divert,omitempty"`
+	SetWeight *SetWeight `json:"set_weight,omitempty"`
+
 	// IfAttempt, if not nil, has the command refused as ErrAttempt unless the parameter LatestAttempt has this value. It needs
 	// format.Attempts.
 	IfAttempt *string `json:"if_attempt,omitempty"`
@@ -164,7 +167,7 @@ var errOneOf = errors.New("want exactly one of init, admit, update, set_state, r
 // check returns an error unless exactly one field is set.
 func (c *Command) check() error {
 	n := 0
-	for _, set := range []bool{c.Init != nil, c.Admit != nil, c.Update != nil, c.SetState != nil, c.Remove != nil, c.Replace != nil, c.ChangeSettings != nil, c.Restart != nil, c.AddTablets != nil, c.AddJoinToken != nil, c.RemoveJoinToken != nil, c.SetParameters != nil, c.BeginLayout != nil, c.EndLayout != nil, c.BeginMove != nil, c.TurnMove != nil, c.NoteMove != nil, c.EndMove != nil, c.AdoptLayout != nil, c.NoteRescue != nil, c.Writable != nil, c.SettleWritable != nil, c.ChangePolicy != nil, c.ChangeAuthorities != nil, c.ChangeUsers != nil} {
+	for _, set := range []bool{c.Init != nil, c.Admit != nil, c.Update != nil, c.SetState != nil, c.Remove != nil, c.Replace != nil, c.ChangeSettings != nil, c.Restart != nil, c.AddTablets != nil, c.AddJoinToken != nil, c.RemoveJoinToken != nil, c.SetParameters != nil, c.BeginLayout != nil, c.EndLayout != nil, c.BeginMove != nil, c.TurnMove != nil, c.NoteMove != nil, c.EndMove != nil, c.AdoptLayout != nil, c.NoteRescue != nil, c.Writable != nil, c.SettleWritable != nil, c.ChangePolicy != nil, c.ChangeAuthorities != nil, c.ChangeUsers != nil, c.Divert != nil, c.SetWeight != nil} {
 		if set {
 			n++
 		}

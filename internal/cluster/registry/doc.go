@@ -9,9 +9,10 @@
 //   - Apply is a function of the registry, the command and the tablet's time; every replica computes the same bytes.
 //   - A refused command, and one that changes nothing, leaves the registry and its revision as they were.
 //   - A member's identifier is derived from its key (ident.NodeOf). Its key never changes, and its boot never decreases.
-//   - No two members hold the same token. A member's tokens are hashes of a key and of indices; key, indices and weight
-//     change only by Replace, by which a new node takes the tokens of one that is down. So a node cannot choose its
+//   - No two members hold the same token. A member's tokens are hashes of a key and of indices. They change only by
+//     SetWeight, and by Replace, by which a new node takes the tokens of one that is down. So a node cannot choose its
 //     position on the ring.
+//   - Diversions do not overlap, and name only members.
 //   - A removed node stays removed. The registry refuses the last MaxRemoved removed identities. A node that was removed
 //     earlier detects it by itself (package membership): it was once listed as a member, and is no longer.
 //   - Every member knows the format in use, which never decreases.

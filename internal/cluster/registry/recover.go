@@ -49,6 +49,7 @@ func (r *Registry) Recover(cluster ident.ClusterID, slots *slot.Map, survivors [
 	if extra := len(n.removed) - MaxRemoved; extra > 0 {
 		n.removed = slices.Delete(n.removed, 0, extra)
 	}
+	n.pruneDiversions()
 	if err := n.validate(); err != nil {
 		return nil, fmt.Errorf("the registry of the survivors: %w", err)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/cluster/placement"
 	"github.com/quorddb/quord/internal/cluster/policy"
 	"github.com/quorddb/quord/internal/cluster/ring"
 	"github.com/quorddb/quord/internal/redis/acl"
@@ -37,6 +38,7 @@ type Registry struct {
 	users      acl.Users
 
 	authorities Authorities
+	diversions  []placement.Diversion // ascending by slots; never changed in place
 }
 
 // Cluster returns the identifier of the cluster; zero before Init.
