@@ -127,7 +127,7 @@ func (a *app) leaveNow(ctx context.Context, t *target, c *client.Client, self ad
 		done <- outcome{reply, err}
 	}()
 	p := newProgress(a.err)
-	began := time.Now()
+	began, told := time.Now(), ""
 	tick := time.NewTicker(progressEvery)
 	defer tick.Stop()
 	for {
@@ -142,16 +142,34 @@ func (a *app) leaveNow(ctx context.Context, t *target, c *client.Client, self ad
 			}
 			return fmt.Sprintf("node %s has left", short(self.ID)), nil
 		case <-tick.C:
-			if p.live {
-				p.show(leaving(ctx, watch, self, time.Since(began)))
+			var s admin.Status
+			_ = watch.Ask(ctx, &s, "QUORD.STATUS") // without it, the progress has fewer details
+			why := leaveAwaits(&s)
+			if why != "" && why != told {
+				p.show("")
+				fmt.Fprintln(a.err, "waiting for "+why)
+			}
+			if told = why; p.live {
+				p.show(leaving(ctx, watch, self, &s, time.Since(began)))
 			}
 		}
 	}
 }
 
+// leaveAwaits returns what keeps a node from leaving, by its own status, or "".
+func leaveAwaits(s *admin.Status) string {
+	if i := slices.IndexFunc(s.Workers, func(w admin.Worker) bool { return w.Name == "leave" }); i >= 0 {
+		return s.Workers[i].Why
+	}
+	return ""
+}
+
 // leaving describes the progress of leaving. It omits information that it cannot query.
-func leaving(ctx context.Context, c *client.Client, self admin.Node, took time.Duration) string {
-	line := "leaving"
+func leaving(ctx context.Context, c *client.Client, self admin.Node, s *admin.Status, took time.Duration) string {
+	line, what := "leaving", busy(*s)
+	if leaveAwaits(s) != "" {
+		took, what = 0, "waits for another node" // the rate so far tells nothing of the time left
+	}
 	var r admin.Ring
 	if c.Ask(ctx, &r, "QUORD.RING") == nil {
 		for _, n := range r.Nodes {
@@ -160,11 +178,8 @@ func leaving(ctx context.Context, c *client.Client, self admin.Node, took time.D
 			}
 		}
 	}
-	var s admin.Status
-	if c.Ask(ctx, &s, "QUORD.STATUS") == nil {
-		if what := busy(s); what != "" {
-			line += "; " + what
-		}
+	if what != "" {
+		line += "; " + what
 	}
 	return line
 }

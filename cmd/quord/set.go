@@ -58,6 +58,10 @@ var settable = []struct {
 		check: func(value string) error { _, err := operator.ParseLeaderZones(value); return err },
 	},
 	{
+		name: "weight", value: "NODE=NUMBER", does: "a node's share of the data in proportion to other nodes; `quord ring` shows the weights",
+		check: func(value string) error { _, _, err := operator.ParseWeight(value); return err },
+	},
+	{
 		name: "time", value: "now", does: "sets the tablets' time, by which keys expire, to the clocks of a majority of their replicas",
 		check: func(value string) error {
 			if value != "now" {

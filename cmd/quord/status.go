@@ -94,6 +94,7 @@ func (a *app) printStatus(s admin.Status) error {
 	printBackups(a.out, s.Backups, time.Now())
 	printUpgrade(a.out, s.Upgrade)
 	printTransactions(a.out, &s.Transactions)
+	offerTogether(a.out, &s)
 	printPlainClients(a.out, s.PlainClients)
 	if slow := s.SlowestScript; slow.Name != "" {
 		fmt.Fprintf(a.out, "scripts  the slowest of the last hour took %d ms: %s\n", slow.Millis, slow.Name)

@@ -40,7 +40,7 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} will soon be full"
       - alert: QuordDiskSlow
-        expr: histogram_quantile(0.99, rate(quord_fsync_seconds_bucket[5m])) > 0.25
+        expr: histogram_quantile(0.99, rate(quord_fsync_seconds_bucket[5m])) > 0.25 or (histogram_quantile(0.99, rate(quord_fsync_seconds_bucket[5m])) and quord_disk_slow == 1)
         for: 10m
         labels: {severity: warning}
         annotations:

@@ -243,7 +243,7 @@ func (c *Core) updatePlacement() {
 	b.changed(c.now.Mono)
 	c.growAt = c.now.Mono
 	var err error
-	b.placement, err = placement.NewMap(c.members.Registry().Tokens(c.members.CanHold), c.members.Registry().Slots(), c.members.Registry().Settings().Replicas, c.members.Registry().Zone)
+	b.placement, err = c.members.Registry().Place(c.members.CanHold)
 	if err != nil {
 		c.log.Warn("the members' tokens do not form a ring", "error", err)
 	} else if c.members.Registry().Settings().Has(format.EvenLeaders) {

@@ -72,23 +72,23 @@ func (b *bulks) write() {
 		if in.queued = false; !in.stillWanted(c) {
 			continue
 		}
-		chunks, begun := in.queue, c.now.Mono
-		if inUse(c) {
+		chunks := in.queue
+		if inUse(c) && !b.writes.saturated(c) {
 			chunks = chunks[:1]
 		}
 		in.writing = true
 		b.writers++
 		var last bool
 		var err error
-		c.inBackground(func() {
+		timeStep(c, func() {
 			for i := 0; i < len(chunks) && err == nil && !last; i++ {
 				last, err = in.bulk.Receive(chunks[i])
 			}
-		}, func() {
+		}, func(s step) {
 			in.writing = false
 			b.writers--
 			if inUse(c) {
-				b.writes.rest(begun, c.now.Mono, clientsShare)
+				b.writes.rest(c, s, clientsShare)
 			}
 			b.wrote(in, len(chunks), last, err)
 			b.write()
@@ -175,11 +175,10 @@ func (b *bulks) ingest() {
 	}
 	c.turn.onPersisted = append(c.turn.onPersisted, func() { // the store has got all changes of these replicas
 		var err error
-		begun := c.now.Mono
-		c.inBackground(func() { err = c.store.Ingest(&all, tables) }, func() {
+		timeStep(c, func() { err = c.store.Ingest(&all, tables) }, func(s step) {
 			b.ingesting, b.open = false, b.open-len(tables)
 			if inUse(c) {
-				b.ingests.rest(begun, c.now.Mono, clientsShare)
+				b.ingests.rest(c, s, clientsShare)
 			}
 			for i, in := range taken {
 				if err == nil {

@@ -27,6 +27,7 @@ const (
 type copyRoom struct {
 	// data and stored are the sizes of the node's replicas and of its store, at the latest measurement.
 	data, stored int64
+	values       int64 // the part of data that is no history
 	// failed describes the latest copy that has run out of room.
 	failed struct {
 		size, free int64 // at its beginning
@@ -40,6 +41,12 @@ type copyRoom struct {
 // SetStoredBytes reports the size of the store's files. Call it every few seconds.
 func (c *Core) SetStoredBytes(n uint64) {
 	c.transfers.room.data, c.transfers.room.stored = c.ReplicaBytes(), int64(n)
+	c.transfers.room.values = 0
+	for _, p := range c.tablets {
+		if p.group != nil {
+			c.transfers.room.values += p.group.Sizes().Bytes.Total()
+		}
+	}
 }
 
 // needs returns about the room that the rest of a snapshot takes, or 0 if that is unknown.

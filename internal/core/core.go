@@ -74,6 +74,8 @@ type Config struct {
 	// Background reads on another goroutine, and then calls done on that of the core. It is for long reads of clients, for snapshots,
 	// and for the counts before splits. It may be nil; then the core reads itself.
 	Background func(read func(now time.Duration), done func())
+	// Stopwatch reads a monotonic clock on any goroutine. It tells the work of a copy from its wait for a busy node, and may be nil.
+	Stopwatch func() time.Duration
 	// SlowRead is localread.Reader.Slow.
 	SlowRead func(class statemachine.ReadClass, read func())
 	// ScriptRuns is called often while Apply runs a script, perhaps on several goroutines. It may be nil. See AnnounceBusy.

@@ -4,13 +4,14 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/tablet"
 )
 
-// A node without any free disk space has to stop, because it can no longer persist its log. Two thresholds prevent
-// that.
+// A node without any free disk space has to stop, because it can no longer persist its log. If other nodes have room,
+// package disks moves replicas to them long before. Otherwise two thresholds prevent it.
 //
 // Below Config.MinFree the disk is low. The node hands over leadership where it can, refuses writes that may need space
 // in tablets that it still has to lead, and accepts no new snapshots. So it gets no new replicas. It still serves reads,
@@ -37,6 +38,16 @@ func (d *diskSpace) used(size uint64) uint8 {
 		return 0
 	}
 	return uint8(100 - min(d.free*100/size, 99))
+}
+
+// reportDisk describes the disk for the node's status.
+func reportDisk(c *Core) wire.Disk {
+	room := &c.transfers.room
+	d := wire.Disk{Stored: uint64(room.stored), Data: uint64(room.values), Declines: c.now.Mono < room.shortageEnds, Sync: c.syncs.times.Usual(c.now.Mono)}
+	if c.disk.used(c.cfg.DiskSize) > 0 {
+		d.Size, d.Free = c.cfg.DiskSize, min(c.disk.free, c.cfg.DiskSize)
+	}
+	return d
 }
 
 // fullShare is the divisor of Config.MinFree that gives the threshold of a full disk, and lastShare the one for the space that stays free

@@ -14,6 +14,7 @@ import (
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/serving/disks"
 )
 
 // Package growth decides which tablets are split. This file gathers the facts for it, and begins the splits.
@@ -37,12 +38,14 @@ type growthFacts struct {
 	census  growth.Census
 	cluster growth.Cluster
 	disks   []nodeDisk // of the nodes that count, the emptiest one first
+	scale   disks.Scale
 }
 
 // nodeDisk is the used part of a node's disk, in percent.
 type nodeDisk struct {
-	node ident.NodeID
-	used int
+	node  ident.NodeID
+	used  int
+	space wire.Disk
 }
 
 // tickGrowth begins to split the tablets led here that need it. Beyond maxSplits, they wait for a later call.
@@ -62,7 +65,7 @@ func (c *Core) tickGrowth() {
 		p.oversized = slots.End-slots.First == 1 && c.cfg.Growth.TooLarge(&c.growth.cluster, p.group.Sizes().Bytes.Total())
 		p.decision = c.growth.decide(c, p)
 		if p.decision.Splits() && c.startSplit(p) == request.Accepted {
-			p.splitting.bySize = p.decision.Need == growth.Size
+			p.splitting.need = p.decision.Need
 		}
 	}
 }
@@ -73,23 +76,25 @@ func (f *growthFacts) gather(c *Core) {
 	all := growth.Cluster{
 		Replicas: reg.Settings().Replicas, Tablets: len(c.tablets), Never: reg.Settings().NeverSplit, Coordinator: c.Rules().Coordinator,
 		LowerLimits: !reg.Settings().Has(format.CommandMemory), SmallTablets: !reg.Settings().Has(format.LargeTablets),
+		Diverts: reg.Settings().Has(format.FullDisks),
 	}
-	f.disks = f.disks[:0]
-	moving := len(c.transfers.out) > 0
+	f.disks, f.scale = f.disks[:0], disks.Scale{}
+	moving, own := len(c.transfers.out) > 0, reportDisk(c)
 	for _, m := range reg.Members() {
 		if m.State != registry.Up && m.State != registry.Joining {
 			continue
 		}
 		all.Nodes++
-		lanes, idle, disk := c.processors.Lanes, c.processors.Idle, c.disk.used(c.cfg.DiskSize)
+		lanes, idle, disk, space := c.processors.Lanes, c.processors.Idle, c.disk.used(c.cfg.DiskSize), own
 		if m.ID != c.self {
 			s := c.statusOf(m.ID)
-			lanes, idle, disk = int(s.Lanes), float64(s.Idle)/100, s.Growth.DiskUsed
+			lanes, idle, disk, space = int(s.Lanes), float64(s.Idle)/100, s.Growth.DiskUsed, s.Disk
 			moving = moving || s.Moving > 0
 		}
 		all.Lanes, all.Idle = all.Lanes+lanes, max(all.Idle, idle)
 		if disk > 0 {
-			f.disks = append(f.disks, nodeDisk{m.ID, int(disk)})
+			f.disks = append(f.disks, nodeDisk{m.ID, int(disk), space})
+			f.scale.Add(space)
 		}
 	}
 	slices.SortStableFunc(f.disks, func(a, b nodeDisk) int { return a.used - b.used })
@@ -108,13 +113,14 @@ func (f *growthFacts) decide(c *Core, p *tabletState) growth.Decision {
 		Spanned: hasSpanned(c, p), Huge: p.use.Huge(c.now.Mono), Recent: p.use.Recent(),
 	}
 	if since := p.usage.busySince; since > 0 && c.processors.Worker+c.processors.Sessions >= growth.MostBusy {
-		t.Busy = c.now.Mono - since
+		t.Busy, t.Strain = c.now.Mono-since, p.usage.strain
 	}
 	if since := p.usage.loadedSince; since > 0 {
 		t.Loaded = c.now.Mono - since
 	}
 	if t.Bytes > c.cfg.Growth.CrowdedBytes {
 		t.FullestDisk, t.EmptiestDisk = f.disksOf(p.group.Descriptor())
+		t.Unwieldy = !p.moving() && f.unwieldy(p.group.Descriptor(), t.Bytes)
 	}
 	return c.cfg.Growth.Decide(&f.cluster, &t)
 }
@@ -129,6 +135,18 @@ func (f *growthFacts) disksOf(d *tablet.Descriptor) (fullest, emptiest int) {
 		}
 	}
 	return fullest, emptiest
+}
+
+// unwieldy reports whether a tablet has a replica on a full disk, and is too large for the room on each disk without one.
+func (f *growthFacts) unwieldy(d *tablet.Descriptor, bytes int64) (full bool) {
+	for _, disk := range f.disks {
+		if _, holds := d.Find(disk.node); holds {
+			full = full || disks.IsFull(disk.space)
+		} else if disks.Room(disk.space) >= f.scale.Needs(bytes) {
+			return false
+		}
+	}
+	return full
 }
 
 // splitsFirst reports whether a tablet led here is split before it gets new replicas, because otherwise more data would be copied, and
@@ -146,7 +164,7 @@ func (c *Core) splitsFirst(p *tabletState, want int) bool {
 // or family. Otherwise such a tablet would be split again and again, until it has only this slot. Several of them are separated.
 func (s *splitting) uneven() bool {
 	all, upper := s.group.Sizes().Bytes.Total(), s.group.UpperBytes(s.count)
-	if !s.bySize || min(upper, all-upper) >= all/16 {
+	if s.need != growth.Size || min(upper, all-upper) >= all/16 {
 		return false
 	}
 	heavy, high := s.slots.Halves()

@@ -13,6 +13,9 @@ import (
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/redis/eval"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/serving/fanout"
+	"github.com/quorddb/quord/internal/serving/fencing"
 	"github.com/quorddb/quord/internal/sim"
 )
 
@@ -131,7 +134,7 @@ func TestTabletsWithCrossSlotCommandsStayWhole(t *testing.T) {
 // more tablets than lanes, and none is split for a short peak or while no processor is idle.
 func TestTabletsGrowWithLoad(t *testing.T) {
 	short.Skip(t, short.Size)
-	w := newCluster(t, growing(953, core.Growth{Busy: 6 * time.Second}), 3)
+	w := newCluster(t, growing(953, core.Growth{Lasting: 6 * time.Second}), 3)
 	load := w.Load()
 	measure := func(p core.Processors) {
 		for _, n := range w.nodes {
@@ -367,7 +370,7 @@ func TestWhichLoadSplits(t *testing.T) {
 		{func(string) []string { return []string{"GET", "popular"} }, "four fifths of its commands use one slot"},
 		{func(key string) []string { return []string{"MSET", key, "1", key + "b", "2"} }, "over a fifth of its commands"},
 	} {
-		w := newCluster(t, growing(958, core.Growth{Busy: 14 * time.Second}), 3)
+		w := newCluster(t, growing(958, core.Growth{Lasting: 14 * time.Second}), 3)
 		busy := core.Processors{Lanes: 1, Idle: 1, Sessions: 0.9}
 		if c.command("")[0] != "GET" {
 			busy = core.Processors{Lanes: 1, Idle: 1, Worker: 0.9}
@@ -390,10 +393,10 @@ func TestWhichLoadSplits(t *testing.T) {
 	}
 }
 
-// A tablet below the largest size is split if that lets an empty disk relieve a full one.
+// In format 5, a tablet below the largest size is split if that lets an empty disk relieve a full one.
 func TestACrowdedDiskSplitsEarlier(t *testing.T) {
 	const size = 100 << 30
-	w := newCluster(t, sim.Config{Seed: 959, Tablets: 1, Adjust: func(_ *sim.Machine, cfg *core.Config) {
+	w := newCluster(t, sim.Config{Seed: 959, Tablets: 1, Format: 5, Adjust: func(_ *sim.Machine, cfg *core.Config) {
 		cfg.Growth, cfg.DiskSize = core.Growth{MaxBytes: 1 << 20, CrowdedBytes: 64 << 10}, size
 	}}, 4)
 	for i := range 25 {
@@ -414,5 +417,30 @@ func TestACrowdedDiskSplitsEarlier(t *testing.T) {
 		if n := w.nodes[0].Core().Slots().Len(); n > 1 != c.splits {
 			t.Fatalf("%+v: %d tablets", c, n)
 		}
+	}
+}
+
+// However long an import keeps a tablet busy, the programs that follow it find the tablet whole. The log tells why it is split later.
+func TestAnImportSplitsNothing(t *testing.T) {
+	w := newCluster(t, growing(960, core.Growth{Lasting: 8 * time.Second}), 1)
+	n, attempt := w.nodes[0], uint32(0)
+	w.answered(time.Second, n.Execute(0, func(c *fanout.Client) (err error) {
+		attempt, err = fencing.BeginAttempt(c, []byte("import"))
+		return err
+	}))
+	n.Do(func(c *core.Core) { c.SetProcessors(core.Processors{Lanes: 2, Idle: 1, Worker: 0.9}) })
+	for _, attempt := range []uint32{attempt, 0} {
+		for i := 0; i < 100 && n.Core().Slots().Len() == 1; i++ {
+			set := sim.Command("SET", strconv.Itoa(i), "v")
+			set.Attempt = attempt
+			n.Submit(&request.Request{TabletEnd: slot.Count, Write: true, Commands: []request.Command{set}})
+			w.run(200 * time.Millisecond)
+		}
+		if tablets := n.Core().Slots().Len(); (tablets == 1) != (attempt != 0) || n.Core().Replica(0).Keys() == 0 {
+			t.Fatalf("with the attempt %d: %d tablets, and %d keys in the first one", attempt, tablets, n.Core().Replica(0).Keys())
+		}
+	}
+	if log := w.Recent(100); !strings.Contains(log, "it keeps a processor busy") {
+		t.Errorf("the log lacks the reason:\n%s", log)
 	}
 }

@@ -114,8 +114,7 @@ func (c *Core) proposeWrite(p *tabletState, r *tablet.Request, full tablet.Fulln
 	}
 	if o == request.Accepted {
 		c.touch(p)
-		p.usage.requests += uint64(len(r.Commands)) // it may be the writes of as many clients
-		p.usage.written += uint64(len(r.Commands))
+		p.usage.noteWrite(r.Commands)
 	}
 	return o
 }

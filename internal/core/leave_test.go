@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/cluster/registry"
+	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/sim"
 )
 
@@ -87,4 +88,33 @@ func TestALeaveWaitsForAReplicaThatIsBehind(t *testing.T) {
 		}
 	}
 	w.until(time.Minute, "the node gone", func() bool { return !others[1].Running() })
+}
+
+// A leave that cannot end names the node that it waits for, and ends when that one is back.
+func TestALeaveNamesWhatItWaitsFor(t *testing.T) {
+	for _, c := range []struct {
+		nodes int
+		why   string
+	}{{3, "does not answer"}, {4, "does not answer"}, {4, "room on the disk"}} {
+		w := newCluster(t, sim.Config{Seed: 1406, Tablets: 8, Adjust: func(_ *sim.Machine, cfg *core.Config) { cfg.MinFree = testMinFree }}, c.nodes)
+		leaver, other := w.nodes[1], w.nodes[2]
+		if setDiskFree(other, testMinFree-1); c.why == "does not answer" {
+			other.Kill()
+		}
+		w.run(4 * time.Second)
+		leaver.Leave(func(error) {})
+		w.run(4 * time.Second)
+		for _, n := range w.Running() {
+			if why := n.Core().StatusInfo().Why; !slices.ContainsFunc(why, func(line string) bool {
+				return strings.Contains(line, leaver.Node().Short()+" waits for") && strings.Contains(line, other.Node().Short()) && strings.Contains(line, c.why)
+			}) {
+				t.Errorf("%+v: %s says %q", c, n.Name(), why)
+			}
+		}
+		if !other.Running() {
+			other.Start()
+		}
+		setDiskFree(other, 2*testMinFree)
+		w.until(time.Minute, "the end of the leave", func() bool { return !leaver.Running() })
+	}
 }

@@ -1,6 +1,7 @@
 package core_test
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"testing"
@@ -114,4 +115,52 @@ func TestTheProbationBeginsAfterTheCopies(t *testing.T) {
 		t.Fatalf("%d tablets soon after the copy, want 1", n)
 	}
 	w.until(probation, "a split", func() bool { return fresh.Core().Slots().Len() > 1 })
+}
+
+// Nodes are added because the leader is saturated, so its copies must not wait for a quiet hour. With light load they spare the clients,
+// also if something else keeps the machine busy.
+func TestASaturatedLeaderCopiesQuickly(t *testing.T) {
+	const idleRate = 20e6
+	if saturated, light := copyRate(t, 1), copyRate(t, 1000); saturated < idleRate/5 || light > idleRate/20 {
+		t.Errorf("the leader copies %.1f MB/s with many commands, and %.1f with few", saturated/1e6, light/1e6)
+	}
+}
+
+// copyRate returns the bytes a second of a sender whose steps mostly wait, and for which so many commands a second are many.
+func copyRate(t *testing.T, many uint64) float64 {
+	const values, size, wait = 96, 64 << 10, 40 * time.Millisecond
+	var sender *sim.Machine
+	var held []func()
+	w := newCluster(t, sim.Config{Seed: 1324, Tablets: 1, Adjust: func(m *sim.Machine, cfg *core.Config) {
+		fourthApart(m, cfg)
+		background, watch := cfg.Background, time.Duration(0)
+		cfg.Growth.ShareRate = many
+		cfg.Stopwatch = func() time.Duration { watch += wait / 4; return watch }
+		cfg.Background = func(work func(time.Duration), done func()) {
+			if m == sender {
+				held = append(held, func() { background(work, done) })
+			} else {
+				background(work, done)
+			}
+		}
+	}}, 3)
+	for i := range values {
+		w.must(w.Leader(0), "SET", fmt.Sprint(i), strings.Repeat("v", size))
+	}
+	w.run(2 * time.Second) // until the leader has measured these writes
+	sender = w.Leader(0)
+	fresh := w.join()
+	copied := func() bool { g := fresh.Core().Replica(0); return g != nil && g.Keys() >= values }
+	var begun time.Duration
+	for !copied() {
+		sender.Ask("SET", "other", "1")
+		if w.run(wait); len(held) > 0 {
+			held[0]()
+			held, begun = held[1:], cmp.Or(begun, w.Now())
+		}
+		if w.Now() > time.Minute {
+			t.Fatal("the copy does not end")
+		}
+	}
+	return values * size / (w.Now() - begun).Seconds()
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/quorddb/quord/internal/serving/census"
 	"github.com/quorddb/quord/internal/serving/coordinator"
 	"github.com/quorddb/quord/internal/serving/cut"
+	"github.com/quorddb/quord/internal/serving/disks"
 	"github.com/quorddb/quord/internal/serving/hints"
 	"github.com/quorddb/quord/internal/serving/indexing"
 	"github.com/quorddb/quord/internal/serving/lag"
@@ -53,6 +54,7 @@ func (c *Core) startServices() (err error) {
 	}
 	c.lags = lag.New(node, c.transfers.receivers)
 	c.services = []serving.Service{&c.quorums, c.hints, &c.waits, c.txn.participant, c.txn.coordinator, c.witness, &c.copies, &c.master, c.backups, c.surveys, c.lags, c.indexes, c.census, &c.fetches}
+	c.services = append(c.services, disks.NewRelief(node, c.surveys))
 	return err
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/cluster/growth"
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
@@ -53,12 +54,12 @@ type splitting struct {
 	moving   bool       // elements of renamed collections are being moved
 	marked   bool       // the CountSplit is proposed
 	count    *statemachine.HalfCount
-	read     int64 // number of stored keys that were read, approximately
-	counted  bool  // count has all keys
-	damaged  bool  // some of them cannot be read
-	divides  bool  // the Split is proposed
-	bySize   bool  // only the size of the tablet is a reason to split it
-	failures int   // number of splits without effect
+	read     int64       // number of stored keys that were read, approximately
+	counted  bool        // count has all keys
+	damaged  bool        // some of them cannot be read
+	divides  bool        // the Split is proposed
+	need     growth.Need // NoNeed if an operator has asked for the split
+	failures int         // number of splits without effect
 	// corruptCount is that of the group when the split began.
 	corruptCount uint64
 	at           time.Duration // time of the next attempt after a failure
@@ -142,6 +143,7 @@ func (c *Core) stepSplit(s *splitting) bool {
 	}
 	if !g.Descriptor().Changing() && g.Split(c.now.Mono, s.count) == request.Accepted {
 		s.divides = true
+		c.log.Info("splitting a tablet", "tablet", s.tablet.id, "bytes", g.Sizes().Bytes.Total(), "reason", s.need.Reason())
 		s.tablet.reads.Publish(s.tablet.group, c.now.Mono) // there is none from now on
 		c.touch(s.tablet)
 	}
@@ -252,7 +254,7 @@ func (c *Core) divide(s *tablet.Split) {
 	p.reads.NextGeneration() // reads that have begun may see the state of the new tablet, which may leave this node
 	c.publishSlots(p)
 	c.waits.Recheck(p.id)
-	p.usage.busySince, p.splitProblem = 0, ""
+	p.usage.busySince, p.usage.strain, p.splitProblem = 0, 0, ""
 	c.log.Debug("tablet split", "tablet", p.id, "new", s.Tablet)
 }
 

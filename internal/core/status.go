@@ -18,6 +18,7 @@ import (
 	"github.com/quorddb/quord/internal/serving"
 	"github.com/quorddb/quord/internal/serving/census"
 	"github.com/quorddb/quord/internal/serving/clocks"
+	"github.com/quorddb/quord/internal/serving/disks"
 	"github.com/quorddb/quord/internal/serving/distance"
 	"github.com/quorddb/quord/internal/serving/layouts"
 	"github.com/quorddb/quord/internal/serving/outage"
@@ -115,7 +116,7 @@ func (c *Core) ownStatus() wire.NodeStatus {
 	}
 	slow := c.heavy.Long.Scripts.Slowest(c.now.Wall)
 	p.Lanes, p.Idle = uint64(c.processors.Lanes), uint64(100*c.processors.Idle)
-	p.Growth = reportGrowth(c)
+	p.Growth, p.Disk, p.LeaveAwaits = reportGrowth(c), reportDisk(c), c.advice.LeaveAwaits()
 	p.Tablets, p.Collection = survey.Append(nil, c.importantTablets()), c.largestCollection()
 	p.SlowScript, p.ScriptMicros = slow.Name[:min(len(slow.Name), maxScriptName)], uint64(slow.Work)/1000
 	c.updatePlacement()
@@ -234,6 +235,9 @@ func (c *Core) StatusInfo() admin.Status {
 			out.Why = append(out.Why, fmt.Sprintf("node %s is %s", m.ID.Short(), m.State))
 		}
 		p := statusOf(m.ID)
+		for _, id := range p.LeaveAwaits {
+			out.Why = append(out.Why, fmt.Sprintf("to finish leaving, node %s waits for %s", m.ID.Short(), c.advice.Awaited(id)))
+		}
 		if c.members.Stalled(m.ID) {
 			out.Why = append(out.Why, "the disk of "+c.advice.Describe(m.ID)+" hangs: the node takes no part in the cluster until its write ends")
 		}
@@ -345,6 +349,10 @@ func (c *Core) StatusInfo() admin.Status {
 	out.Upgrade = upgrade.Describe(c.members.Registry(), statusOf)
 	out.Families = describeLearning(c)
 	out.Workers, out.EmptyNodes = c.workers(), empty.describe(c, &out)
+	for _, id := range own.LeaveAwaits {
+		out.Workers = append(out.Workers, admin.Worker{Name: "leave", State: "waiting", Why: c.advice.Awaited(id)})
+	}
+	disks.Explain(&out, c.members, c.advice.Describe)
 	if oversized > 0 {
 		out.Workers = append(out.Workers, admin.Worker{Name: "keep keys together", State: "waiting", Why: plural(oversized, "tablet is", "tablets are") +
 			" too large, and cannot be split, because nearly all data is in one slot: see `quord keyspace list`"})

@@ -1,8 +1,11 @@
 package core
 
 import (
+	"time"
+
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/wire"
+	"github.com/quorddb/quord/internal/serving/disks"
 )
 
 // One fsync is under way at a time. It covers the turns before Begin. Later turns may run meanwhile: they send entries, apply those that
@@ -27,6 +30,7 @@ type Syncs struct {
 	next, syncing []func()
 	// status is the latest result of Core.ownStatus, for the time in which the replicas are ahead of the disk.
 	status wire.NodeStatus
+	times  disks.SyncTimes
 }
 
 // first reports whether the next turn is the first one since Persisted, and the next fsync covers it. Only that one writes snapshots and
@@ -35,6 +39,9 @@ func (s *Syncs) first() bool { return s.bytes == 0 && !s.running }
 
 // Syncs returns the part of the core to which the caller reports its fsyncs.
 func (c *Core) Syncs() *Syncs { return &c.syncs }
+
+// Took reports how long an fsync has taken, for the status.
+func (s *Syncs) Took(d time.Duration) { s.times.Add(s.core.now.Mono, d) }
 
 // Needed reports whether a turn since the last Begin needs an fsync.
 func (s *Syncs) Needed() bool { return s.needed }

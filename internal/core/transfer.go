@@ -214,14 +214,14 @@ type chunkRead struct {
 }
 
 // takeReads removes the next snapshot from sending, and further ones while all of them together fit into a chunk.
-func (m *transfers) takeReads(clients bool) (reads []chunkRead) {
+func (m *transfers) takeReads(bulkySize int) (reads []chunkRead) {
 	room := int64(chunkSize)
 	for _, o := range m.sending {
 		if room -= o.bytes; room < 0 && len(reads) > 0 {
 			break
 		}
 		o.reading = true
-		reads = append(reads, chunkRead{of: o, from: o.next, seq: o.sent + 1, size: o.nextSize(clients)})
+		reads = append(reads, chunkRead{of: o, from: o.next, seq: o.sent + 1, size: o.nextSize(bulkySize)})
 	}
 	m.sending, m.reading = m.sending[len(reads):], true
 	return reads
@@ -234,14 +234,14 @@ func (c *Core) readChunk() {
 	if m.reading || len(m.sending) == 0 || c.now.Mono < m.reads.resumeAt {
 		return
 	}
-	reads, begun := m.takeReads(inUse(c)), c.now.Mono
-	c.inBackground(func() {
+	reads := m.takeReads(m.bulkyChunk(c))
+	timeStep(c, func() {
 		for i, r := range reads {
 			reads[i].chunk, reads[i].err = r.of.snapshot.Read(r.from, r.size)
 		}
-	}, func() {
+	}, func(s step) {
 		if o := reads[0].of; o.long && inUse(c) {
-			m.reads.rest(begun, c.now.Mono, m.readShare(c, o))
+			m.reads.rest(c, s, m.readShare(c, o))
 		}
 		for _, r := range reads {
 			r.of.reading = false
@@ -254,12 +254,12 @@ func (c *Core) readChunk() {
 
 // nextSize returns the size for the chunk after sent. One that is sent again keeps its size: the receiver may have the first version, and
 // would miss the keys between the two ends.
-func (o *outgoing) nextSize(clients bool) int {
+func (o *outgoing) nextSize(bulkySize int) int {
 	i := int(o.sent - o.stored)
 	if i == len(o.sizes) {
 		size := chunkSize
-		if o.bulky && clients {
-			size = shortChunk
+		if o.bulky {
+			size = bulkySize
 		}
 		o.sizes = append(o.sizes, size)
 	}

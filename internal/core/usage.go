@@ -11,6 +11,7 @@ import (
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/survey"
 	"github.com/quorddb/quord/internal/replica/tablet"
 )
@@ -30,10 +31,21 @@ type usage struct {
 	// when it began to be growth.MostBusy or more, or 0.
 	processor float64
 	busySince time.Duration
+	strain    growth.Strain // while this node leads
 	// awaitedDisk has a bit for each of the last eight calls. It is set if committed entries waited for their fetch then.
 	awaitedDisk uint8
 	// loadedSince is when the reads and writes began to be worth spreading over further nodes, or 0.
 	loadedSince time.Duration
+}
+
+// noteWrite counts the commands of a write. Those of an import or a restore have an attempt. Their load ends, and tells nothing of the
+// transactions of the programs that come later, so it is no reason for a split.
+func (u *usage) noteWrite(commands []request.Command) {
+	u.requests += uint64(len(commands)) // it may be the writes of as many clients
+	u.written += uint64(len(commands))
+	if u.strain > 0 && slices.ContainsFunc(commands, func(c request.Command) bool { return c.Attempt != 0 }) {
+		u.strain = 0
+	}
 }
 
 // Processors tells how busy the processors of a node are.
@@ -80,10 +92,12 @@ func (c *Core) measureUsage() {
 		u.lastRead, u.lastWritten, u.lastRequests, u.lastApplied = found+missed, u.written, u.requests, applied
 		work, served = work+u.work, served+u.reads+u.writes
 	}
+	c.transfers.reads.fewCommands = served < c.cfg.Growth.ShareRate
 	for _, p := range c.tablets {
 		u := &p.usage
 		u.processor = c.processors.Worker * float64(u.work) / float64(max(work, 1))
 		u.processor += c.processors.Sessions * float64(u.reads) / float64(max(served, 1))
+		u.strain.Measure(c.cfg.Growth, min(took, 4*usageEvery), p.led && u.processor >= growth.MostBusy) // a paused process was not busy
 		switch {
 		case u.processor < growth.MostBusy:
 			u.busySince = 0

@@ -168,6 +168,9 @@ func (w *worker) syncEnded(now, idle time.Duration) error {
 	}
 	w.inbox.setQuiet(false)
 	w.times.Synced(now, driver.Sync{Took: w.sync.took, Idle: idle, Queued: w.sync.queued != nil, NextDue: w.core.Syncs().Needed()})
+	if w.sync.queued == nil { // a busy loop notices the end of a queued sync late
+		w.core.Syncs().Took(w.sync.took)
+	}
 	w.commits.synced, w.commits.current = w.commits.current, 0
 	w.sync.pending, w.sync.queued = nil, nil
 	if err := w.driver.Synced(); err != nil {

@@ -6,16 +6,24 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/front/httpd"
+	"github.com/quorddb/quord/internal/serving/disks"
 )
 
 // healthMetrics emits the state of the whole cluster, as `quord status` reports it at this node.
 func (n *Node) healthMetrics(e httpd.Emitter) {
 	var s admin.Status
-	if n.worker.doUnlessStuck(n.ctx, func(c *core.Core) { s = c.StatusInfo() }) != nil {
+	var slow []ident.NodeID
+	stuck := n.worker.doUnlessStuck(n.ctx, func(c *core.Core) {
+		s = c.StatusInfo()
+		slow, _ = disks.Slow(c.Membership())
+	})
+	if stuck != nil {
 		return
 	}
+	e.Gauge("quord_disk_slow", "1 while most syncs of this node take at least 50 ms, and ten times as long as those of the fastest member.", gauge(slices.Contains(slow, n.self)))
 	e.Gauge("quord_cluster_healthy", "1 while this node finds the cluster healthy.", gauge(s.Healthy))
 	e.Gauge("quord_cluster_tablets", "Tablets of the cluster.", float64(s.Tablets.Total))
 	e.Gauge("quord_cluster_tablets_leaderless", "Tablets of the cluster for which this node knows no leader.", float64(s.Tablets.Unavailable))

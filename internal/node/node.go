@@ -272,7 +272,7 @@ func (n *Node) storeConfig() store.Config {
 // growth splits a tablet with more than 8 GiB of data, which is also the largest part that moves at once. A smaller part relieves a
 // crowded disk.
 var growth = core.Growth{
-	MaxBytes: 8 << 30, SmallBytes: 1 << 30, CrowdedBytes: 256 << 20, Busy: 30 * time.Second,
+	MaxBytes: 8 << 30, SmallBytes: 1 << 30, CrowdedBytes: 256 << 20, Busy: 30 * time.Second, Lasting: 10 * time.Minute,
 	PerNode: 2, ShareBytes: 256 << 20, ShareRate: 2000, Probation: 10 * time.Minute,
 }
 
@@ -287,7 +287,7 @@ func (n *Node) coreConfig(pub ed25519.PublicKey, boot uint64) core.Config {
 		},
 		Store: n.store, MaxValue: int(n.cfg.MaxValue), RequestTimeout: n.cfg.RequestTimeout, Behind: n.store.Behind, MovesSoon: n.store.CheckpointSoon,
 		Growth: growth, Version: n.build.Version, OutOfMemory: n.outOfMemory.Store, AccessBytes: int(sharesOf(n.cfg.Memory).accesses),
-		PageBytes: int(sharesOf(n.cfg.Memory).pages), Withheld: n.store.Withheld, Yield: n.store.Yield,
+		PageBytes: int(sharesOf(n.cfg.Memory).pages), Withheld: n.store.Withheld, Yield: n.store.Yield, Stopwatch: elapsed,
 		Indexing: indexing.Config{Bytes: int64(n.cfg.SearchMemory), Uses: n.searchBytes.Store, Commands: &n.searches},
 	}
 	if _, total, err := n.store.DiskSpace(); err != nil {

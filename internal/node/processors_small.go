@@ -12,7 +12,7 @@ import (
 // keep a tablet busy beside other tests. Ten seconds of that are enough for a split.
 func init() {
 	const speed = 20
-	growth.Busy = 10 * time.Second
+	growth.Busy, growth.Lasting = 10*time.Second, 10*time.Second
 	adjustProcessors = func(p core.Processors) core.Processors {
 		worker := min(p.Worker*speed, 1)
 		sessions := min(p.Sessions*float64(p.Lanes)*speed, 1-worker)

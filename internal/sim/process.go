@@ -217,6 +217,7 @@ func (p *Process) beginSync(pending kv.Pending) {
 		m.endSync = func() { p.synced(pending) }
 		return
 	}
+	p.core.Syncs().Took(lasts)
 	p.w.after(lasts, func() { p.synced(pending) })
 }
 

@@ -73,6 +73,7 @@ func (w *World) Unsettled() string {
 	if err != nil {
 		return err.Error()
 	}
+	targets = targets.Divert(members.Diversions())
 	if members.Settings().Has(format.EvenLeaders) {
 		targets = targets.EvenLeaders().PreferLeaders(members.InLeaderZone)
 	}

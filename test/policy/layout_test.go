@@ -163,6 +163,7 @@ var layout = map[string]struct {
 	"internal/serving/feed":         {pure, "backlog codec command eval history request slot"},
 	"internal/serving/family":       {pure, "eval record slot"},
 	"internal/serving/census":       {pure, "admin codec ident indexing serving slot tablet wire"},
+	"internal/serving/disks":        {pure, "admin format ident membership placement registry serving survey surveys tablet wire"},
 	"internal/serving/distance":     {pure, "admin ident links placement registry serving wire"},
 	"internal/serving/lag":          {pure, "admin ident serving tablet wire"},
 	"internal/serving/fetching":     {pure, "serving statemachine tablet"},
@@ -184,7 +185,7 @@ var layout = map[string]struct {
 
 	"internal/core": {
 		pure,
-		`acks admin backlog census clocks collection command coordinator cut distance eval eventlog eviction failover family fetching format growth heavy hint hints history ident indexing
+		`acks admin backlog census clocks collection command coordinator cut disks distance eval eventlog eviction failover family fetching format growth heavy hint hints history ident indexing
 		kv lag layouts limits links localread locate longread membership mover notices outage pages participant pipeline placement policy pubsub quorum quota
 		readiness record recovery registry request resp ring router serving sessiontoken slot statemachine survey surveys tablet tabletime txn upgrade
 		waits wire witness`,
@@ -215,7 +216,7 @@ var layout = map[string]struct {
 		shell,
 		`acl admin audit authority census config core driver eval failover family format hints hot httpd ident indexing jointoken kv layouts ledger links loop membership mover
 		notices operator peer pipeline policy pubsub recovery registry request resp ring role search/ft secure sentinel server slot slowmotion statemachine store topology web
-		wire`,
+		wire disks placement`,
 	},
 
 	"internal/sim/carts":  {pure, ""},

@@ -36,6 +36,7 @@ var troubles = []trouble{
 	{"QuordDiskFillsUp", "quord_store_disk_free_bytes", "201x9 199x80", 24, 26},
 	{"QuordDiskFillsUp", "quord_store_disk_free_bytes", "300000-1000x90", 70, 80},
 	{"QuordDiskSlow", `quord_fsync_seconds_bucket{le="0.25"}`, "0+100x20 2090+90x60", 29, 40},
+	{"QuordDiskSlow", "quord_disk_slow", "0x9 1x80", 19, 21},
 	{"QuordDataDamaged", "quord_damage_found_total", "0x9 1x80", 75, 10},
 	{"QuordHintsWait", "quord_hints_waiting", "0x9 3x80", 19, 21},
 	{"QuordHintsWait", "quord_hints_copies", "0x9 3x80", 19, 21},

@@ -12,8 +12,7 @@ type Limits struct {
 	MaxBytes int64
 	// SmallBytes replaces MaxBytes in a cluster with SmallTablets, unless it is 0.
 	SmallBytes int64
-	// CrowdedBytes replaces MaxBytes if the disk of a replica is half full, and that of a node without one is at most half as full.
-	// 0 means that disks do not matter.
+	// CrowdedBytes replaces MaxBytes if a split lets an empty disk relieve a full one. 0 means that disks do not matter.
 	CrowdedBytes int64
 	// PerNode is how many tablets there are at least for each node, once the cluster has more nodes than replicas of a tablet. Without
 	// them, some nodes would have nothing to do. 0 means any number.
@@ -25,9 +24,11 @@ type Limits struct {
 	ShareRate  uint64
 	// Probation is how long the newest node does not count, because it may replace another one.
 	Probation time.Duration
-	// Busy is how long a tablet takes most of a processor before it is split by load. 0 means that load splits none. Load alone never
-	// makes more tablets than all nodes have lanes, and only while a processor is idle.
+	// Busy is how long a tablet with little data has ShareRate, or takes most of a processor, before it is split for PerNode. 0 means never.
 	Busy time.Duration
+	// Lasting is how long a tablet takes most of a processor before that alone splits it. 0 means never. Load alone never
+	// makes more tablets than all nodes have lanes, and only while a processor is idle.
+	Lasting time.Duration
 }
 
 const (
@@ -53,6 +54,8 @@ type Cluster struct {
 	LowerLimits bool
 	// SmallTablets is set in a format whose releases copy a whole tablet after a short absence.
 	SmallTablets bool
+	// Diverts is set in a format in which full disks give up replicas.
+	Diverts bool
 }
 
 // Tablet is what a leader knows of its tablet.
@@ -62,6 +65,10 @@ type Tablet struct {
 	// FullestDisk is the used part of the fullest disk with a replica, and EmptiestDisk that of the emptiest one without, in percent.
 	// Both are 0 if they are unknown.
 	FullestDisk, EmptiestDisk int
+	// Unwieldy: a full disk has to give up replicas, and no node has room for this one as a whole.
+	Unwieldy bool
+	// Strain counts the load since the last write of an import or a restore.
+	Strain Strain
 	// Busy is for how long the tablet has taken MostBusy of a processor, and Loaded for how long Limits.Loads has been true.
 	Busy, Loaded time.Duration
 	// Spanned: a command has spanned within the last day. Huge: one that is too large for the coordinator.
@@ -81,6 +88,19 @@ const (
 	Load
 	Size
 )
+
+// Reason describes the need of a tablet that is split. Without a need, only an operator splits it.
+func (n Need) Reason() string {
+	switch n {
+	case Share:
+		return "further nodes need a share of the data"
+	case Load:
+		return "it keeps a processor busy"
+	case Size:
+		return "it is too large for a copy or for its disks"
+	}
+	return "an operator has asked for it"
+}
 
 // Veto is a reason not to split a tablet. Statuses carry the numbers, so they never change.
 type Veto uint8
@@ -163,11 +183,19 @@ func (l Limits) has(n Need, c *Cluster, t *Tablet) bool {
 	case LaterShare:
 		return l.tooWide(t, c.Nodes, c.Replicas)
 	case Size:
-		crowded := t.FullestDisk >= 50 && t.EmptiestDisk > 0 && 2*t.EmptiestDisk <= t.FullestDisk
-		return l.TooLarge(c, t.Bytes) || crowded && l.CrowdedBytes > 0 && t.Bytes > l.CrowdedBytes
+		return l.TooLarge(c, t.Bytes) || l.crowded(c, t)
 	default:
-		return l.Busy > 0 && t.Busy >= l.Busy && c.Tablets < c.Lanes && c.Idle >= mostIdle
+		return l.Lasting > 0 && t.Strain >= Strain(l.Lasting) && c.Tablets < c.Lanes && c.Idle >= mostIdle
 	}
+}
+
+// crowded reports whether a split lets an empty disk relieve one that is twice as full. The empty disk of a new node does not count, because
+// that node may be about to get the whole tablet in the place of another one.
+func (l Limits) crowded(c *Cluster, t *Tablet) bool {
+	if l.CrowdedBytes == 0 || t.Bytes <= l.CrowdedBytes || c.Nodes <= c.Replicas || c.Grown < l.Probation || c.Diverts && !t.Unwieldy {
+		return false
+	}
+	return t.FullestDisk >= 50 && t.EmptiestDisk > 0 && 2*t.EmptiestDisk <= t.FullestDisk
 }
 
 // counted returns the number of nodes, without the newest one during its probation.

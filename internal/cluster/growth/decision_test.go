@@ -7,7 +7,7 @@ import (
 	"github.com/quorddb/quord/internal/base/slot"
 )
 
-var limits = Limits{MaxBytes: 1 << 30, SmallBytes: 512 << 20, CrowdedBytes: 256 << 20, PerNode: 2, Probation: 10 * time.Minute, Busy: 30 * time.Second}
+var limits = Limits{MaxBytes: 1 << 30, SmallBytes: 512 << 20, CrowdedBytes: 256 << 20, PerNode: 2, Probation: 10 * time.Minute, Busy: 30 * time.Second, Lasting: 10 * time.Minute}
 
 // A split that does not help makes programs slower for good, and one that is missing leaves nodes idle or disks full.
 func TestDecide(t *testing.T) {
@@ -18,16 +18,19 @@ func TestDecide(t *testing.T) {
 	tablets := func(n int) change { return func(c *Cluster, t *Tablet) { c.Tablets, t.Slots = n, slot.Count/n } }
 	mib := func(n int64) change { return func(_ *Cluster, t *Tablet) { t.Bytes = n << 20 } }
 	disks := func(fullest, emptiest int) change {
-		return func(_ *Cluster, t *Tablet) { t.FullestDisk, t.EmptiestDisk = fullest, emptiest }
+		return func(c *Cluster, t *Tablet) {
+			c.Nodes, c.Grown, t.Slots, t.FullestDisk, t.EmptiestDisk = 4, time.Hour, slot.Count/8, fullest, emptiest
+		}
 	}
 	busy := func(spanning, oneSlot uint64) change {
 		return func(_ *Cluster, t *Tablet) {
-			t.Busy, t.Spanned, t.Recent = 30*time.Second, spanning > 0, Counts{Commands: 100, Spanning: spanning, OneSlot: oneSlot}
+			t.Strain, t.Spanned, t.Recent = Strain(10*time.Minute), spanning > 0, Counts{Commands: 100, Spanning: spanning, OneSlot: oneSlot}
 		}
 	}
 	spanned := func(_ *Cluster, t *Tablet) { t.Spanned = true }
 	huge := func(_ *Cluster, t *Tablet) { t.Spanned, t.Huge = true, true }
 	never := func(c *Cluster, _ *Tablet) { c.Never = true }
+	diverts := func(c *Cluster, _ *Tablet) { c.Diverts = true }
 	format1 := func(c *Cluster, _ *Tablet) { c.Coordinator = false }
 	for _, c := range []struct {
 		name    string
@@ -48,7 +51,7 @@ func TestDecide(t *testing.T) {
 		{"further nodes, never", []change{nodes(12, time.Hour), never}, Decision{Share, Setting}},
 
 		{"busy", []change{busy(0, 0)}, Decision{Load, NoVeto}},
-		{"a peak", []change{func(_ *Cluster, t *Tablet) { t.Busy = 29 * time.Second }}, Decision{}},
+		{"a peak", []change{func(_ *Cluster, t *Tablet) { t.Busy, t.Strain = 9*time.Minute, Strain(9*time.Minute) }}, Decision{}},
 		{"busy, a tablet for each lane", []change{busy(0, 0), tablets(4)}, Decision{}},
 		{"busy, nothing idle", []change{busy(0, 0), func(c *Cluster, _ *Tablet) { c.Idle = 0.4 }}, Decision{}},
 		{"busy, a fifth spans", []change{busy(20, 0)}, Decision{Load, NoVeto}},
@@ -73,6 +76,10 @@ func TestDecide(t *testing.T) {
 		{"a crowded disk, little data", []change{mib(256), disks(90, 1)}, Decision{}},
 		{"a disk that is not half full", []change{mib(257), disks(49, 1)}, Decision{}},
 		{"no disk is much emptier", []change{mib(257), disks(80, 41)}, Decision{}},
+		{"the disk of a dead node's replacement", []change{mib(257), disks(55, 1), nodes(3, time.Hour)}, Decision{}},
+		{"the disk of a new node", []change{mib(257), disks(55, 1), nodes(4, time.Minute)}, Decision{}},
+		{"a crowded disk that can give up the tablet", []change{mib(257), disks(90, 1), diverts}, Decision{}},
+		{"one that cannot", []change{mib(257), disks(90, 1), diverts, func(_ *Cluster, t *Tablet) { t.Unwieldy = true }}, Decision{Size, NoVeto}},
 		{"no other disk", []change{mib(257), disks(80, 0)}, Decision{}},
 	} {
 		cluster := Cluster{Nodes: 3, Replicas: 3, Tablets: 1, Lanes: 4, Idle: 0.5, Coordinator: true}
@@ -115,10 +122,10 @@ func TestEachNewNodeHasItsOwnProbation(t *testing.T) {
 
 // A nightly job may use more than the coordinator of format 2 takes, and a restart forgets that.
 func TestFormat2KeepsATabletWholeThatAllNodesHold(t *testing.T) {
-	limits := Limits{Busy: time.Second}
+	limits := Limits{Lasting: time.Second}
 	for _, lower := range []bool{false, true} {
 		c := Cluster{Nodes: 3, Replicas: 3, Tablets: 1, Lanes: 4, Idle: 0.5, Coordinator: true, LowerLimits: lower}
-		if d := limits.Decide(&c, &Tablet{Slots: slot.Count, Busy: time.Minute, Spanned: true}); d.Splits() == lower {
+		if d := limits.Decide(&c, &Tablet{Slots: slot.Count, Strain: Strain(time.Minute), Spanned: true}); d.Splits() == lower {
 			t.Errorf("with lower limits across tablets (%t): %+v", lower, d)
 		}
 	}
@@ -153,5 +160,26 @@ func TestOnlyDataOrLoadIsSpread(t *testing.T) {
 	}
 	if limits.Loads(all, 1999) || !limits.Loads(all, 2000) || limits.Loads(quarter, 499) || !limits.Loads(quarter, 500) {
 		t.Error("a tablet does not need its part of the rate")
+	}
+}
+
+// A long load splits a tablet despite short pauses, and a series of benchmarks does not.
+func TestStrain(t *testing.T) {
+	for _, c := range []struct {
+		busy, idle int // seconds
+		splits     bool
+	}{{120, 2, true}, {60, 10, false}, {599, 60, false}, {3000, 1, true}} {
+		var s Strain
+		splits := false
+		for second := range 3600 {
+			busy := second%(c.busy+c.idle) < c.busy
+			s.Measure(limits, time.Second, busy)
+			if splits = splits || s >= Strain(limits.Lasting); !busy && s >= Strain(limits.Lasting) {
+				t.Fatalf("%+v: an idle tablet is split", c)
+			}
+		}
+		if splits != c.splits {
+			t.Errorf("%+v: %t", c, splits)
+		}
 	}
 }

@@ -6,7 +6,7 @@
 //
 //	need    the tablet is split                               unless
 //	Share   so that further nodes get a part of the data      a command has spanned within the last day, or there is little data and load
-//	Load    because it keeps a processor busy                 lately over a fifth of its commands spanned, or four fifths used one slot
+//	Load    because it keeps a processor busy for long        lately over a fifth of its commands spanned, or four fifths used one slot
 //	Size    because it is too large, for a copy or its disk   a command has spanned within the last day, and every node holds all data
 //
 // No need counts against `quord set split never`, after a command that is too large for the coordinator, or after any spanning command

@@ -144,12 +144,18 @@ func (m *Membership) tickTokens() {
 	if !ok || slices.EqualFunc(want, m.ring.State().Tokens, func(id ring.ID, t ring.TokenState) bool { return id == t.ID }) {
 		return
 	}
-	m.log.Info("taking the place of a dead node on the ring", "tokens", len(self.Tokens))
+	// With another weight, the node keeps some tokens and most replicas, so it stays ready for its clients.
+	reweighted := slices.ContainsFunc(m.ring.State().Tokens, func(t ring.TokenState) bool { return slices.Contains(want, t.ID) })
+	if reweighted {
+		m.log.Info("this node has a new weight", "weight", self.Weight, "tokens", len(self.Tokens))
+	} else {
+		m.log.Info("taking the place of a dead node on the ring", "tokens", len(self.Tokens))
+	}
 	goesOn := slices.ContainsFunc(m.ring.Known(), m.Live)
 	m.ring.Leave(m.now)
 	m.drainRing()
 	m.enterRing(&self, goesOn)
-	if m.phase == phaseUp {
+	if m.phase == phaseUp && !reweighted {
 		m.phase = phaseRing
 	}
 }

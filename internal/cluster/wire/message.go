@@ -217,6 +217,12 @@ type NodeStatus struct {
 	Links []Link
 	// DiskBound counts the tablets led by the node whose writes mostly wait for reads of its disk.
 	DiskBound uint64
+
+	// Nodes of format 5 do not send these fields.
+
+	Disk Disk
+	// LeaveAwaits lists some members without which the node cannot finish leaving.
+	LeaveAwaits []ident.NodeID
 }
 
 // Collection describes a list, hash, set, sorted set or stream.
@@ -438,7 +444,12 @@ func (m *NodeStatus) append(b []byte) []byte {
 	b = m.Growth.append(binary.AppendUvarint(b, m.Transactions.Independent))
 	b = codec.AppendBlob(binary.AppendUvarint(codec.AppendBlob(b, m.Limits), m.History), m.Search)
 	b = binary.AppendUvarint(appendLinks(b, m.Links), m.DiskBound)
-	return binary.AppendUvarint(b, m.Transactions.Unordered)
+	b = binary.AppendUvarint(b, m.Transactions.Unordered)
+	b = binary.AppendUvarint(m.Disk.append(b), uint64(len(m.LeaveAwaits)))
+	for _, id := range m.LeaveAwaits {
+		b = append(b, id[:]...)
+	}
+	return b
 }
 
 func (m *Registry) append(b []byte) []byte { return append(b, m.Encoded...) }
@@ -642,6 +653,10 @@ func decode(kind Kind, body []byte) (any, error) {
 		}
 		if len(r.Rest()) > 0 {
 			p.Transactions.Unordered = r.Uvarint()
+			p.Disk = decodeDisk(&r)
+			for range r.Count(ident.Size) {
+				p.LeaveAwaits = append(p.LeaveAwaits, decodeNode(&r))
+			}
 		}
 		m = p
 	case KindRegistryRequest:

@@ -47,6 +47,8 @@ type Node interface {
 	// Authorities takes a step of a rotation, and returns the certificate authorities after it, without their keys.
 	Authorities(ctx context.Context, step Rotation) (admin.Authorities, error)
 
+	// SetWeight gives a weight to the member whose id begins with node, and returns a sentence about the effect.
+	SetWeight(ctx context.Context, node string, weight float64, dryRun bool) (string, error)
 	// ChangeSettings changes settings of the cluster, and returns when this node has adopted them.
 	ChangeSettings(ctx context.Context, s Settings) error
 }

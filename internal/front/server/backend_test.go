@@ -560,6 +560,10 @@ func (n *fakeNode) RevokeJoinToken(_ context.Context, id string) (string, error)
 	return id, nil
 }
 
+func (n *fakeNode) SetWeight(_ context.Context, node string, weight float64, dryRun bool) (string, error) {
+	return fmt.Sprintf("%s %v %t", node, weight, dryRun), nil
+}
+
 func (n *fakeNode) ChangeSettings(_ context.Context, s operator.Settings) error {
 	n.settings = append(n.settings, s)
 	return nil

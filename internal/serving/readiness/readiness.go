@@ -144,14 +144,12 @@ func (r *Progress) checkReplicas(picture *survey.Summary) (copies int, err error
 // upTargets returns the placement that decides this node's readiness. away lists the members that are not up but
 // keep their replicas for now.
 func (r *Progress) upTargets() (targets *placement.Map, away []ident.NodeID, err error) {
-	reg := r.node.Members.Registry()
-	tokens := reg.Tokens(func(m *registry.Member) bool {
+	targets, err = r.node.Members.Registry().Place(func(m *registry.Member) bool {
 		holds, up := r.node.Members.CanHold(m), r.before || r.node.Members.IsUp(m)
 		if holds && !up {
 			away = append(away, m.ID)
 		}
 		return holds && up
 	})
-	targets, err = placement.NewMap(tokens, reg.Slots(), reg.Settings().Replicas, reg.Zone)
 	return targets, away, err
 }
