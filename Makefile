@@ -18,7 +18,7 @@ ARGS ?=
 # real time: they run at the lowest priority while the others wait for elections and timeouts.
 CHECK_STAGES := race-live differential e2e examples
 CHECK_BESIDE := lint unit race-calm purego
-SOAK_STAGES := s3 copies failover regions watched story chaos upgrade portable aging packaged systemd podman kubernetes misses seeds mutants fuzz
+SOAK_STAGES := s3 copies failover regions watched story disks chaos upgrade portable aging packaged systemd podman kubernetes misses seeds mutants fuzz
 SOAK_BESIDE := race-long worlds power arm64 amd64v3 sim footprint cross
 SOAK_AFTER := short-day overload repeat
 
@@ -265,6 +265,11 @@ failover: packages ## six real clients lose their node, by Sentinel and through 
 .PHONY: regions
 regions: packages ## BullMQ in three regions with packet loss, while the one with the leaders is cut off; the main job with 30 ms between the nodes
 	cd test && $(GOTEST) -count 1 -v -timeout $(SOAK_TIMEOUT) -tags soak -run 'ThreeRegions|TestMainJob$$' ./e2e -round-trip 30ms
+
+.PHONY: disks
+disks: packages ## a saturated cluster grows to six nodes, gets a slow disk and a full one, and shrinks again; the main job on a slow disk
+	@tools/debian-packages.sh strace=strace /sbin/mkfs.ext4=e2fsprogs
+	cd test && $(GOTEST) -count 1 -v -timeout $(SOAK_TIMEOUT) -tags soak -run 'GrowingAndShrinking|MainJobOnASlowDisk' ./e2e
 
 .PHONY: story
 story: packages search-libraries ## BullMQ, Celery and Sidekiq work while one node grows to five with 16 tablets, one dies and one leaves; they start on 16; a backlog moves; the libraries of search go on while the cluster grows
