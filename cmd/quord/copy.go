@@ -15,6 +15,7 @@ import (
 	"github.com/quorddb/quord/internal/cli/deployment"
 	"github.com/quorddb/quord/internal/cli/migrate"
 	"github.com/quorddb/quord/internal/cli/pattern"
+	destination "github.com/quorddb/quord/internal/cli/target"
 )
 
 func (a *app) export() *cobra.Command {
@@ -202,8 +203,11 @@ func (a *app) importKeys() *cobra.Command {
 		defer status.show("")
 		p := migrate.NewProgress(status, status.show)
 		login := t.login(2)
-		login.Marked = follow // with the role 0; other imports ask for the present one
-		to := &migrate.Target{Deployment: deployment.New(login), Database: t.database, DryRun: dryRun}
+		if follow {
+			login = destination.Following(login)
+		}
+		to := migrate.NewTarget(login, t.database)
+		to.DryRun = dryRun
 		defer to.Close()
 		if to.Database == 0 && !cmd.Flags().Changed("db") { // many URLs end in /0 without meaning to choose
 			to.Database = migrate.AllDatabases

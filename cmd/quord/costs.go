@@ -28,7 +28,7 @@ func unknownCost(what string, err error) string {
 
 // presentKeys names the keys that a copy into a database might overwrite.
 func presentKeys(ctx context.Context, t *target, database int) string {
-	server := migrate.Target{Deployment: t.data(), Database: database}
+	server := migrate.NewTarget(t.login(3), database)
 	defer server.Close()
 	switch keys, err := server.Keys(ctx); {
 	case err != nil:

@@ -15,6 +15,7 @@ import (
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/migrate"
 	"github.com/quorddb/quord/internal/cli/moment"
+	destination "github.com/quorddb/quord/internal/cli/target"
 	"github.com/quorddb/quord/internal/redis/history"
 	"github.com/quorddb/quord/internal/redis/record"
 )
@@ -167,11 +168,12 @@ func (r *restoring) confirmReplace(ctx context.Context) error {
 }
 
 // markWriter binds the restore to the role that the cluster has now. It precedes the reading of the backup, which may take hours.
-func (r *restoring) markWriter(ctx context.Context) error {
+func (r *restoring) markWriter(ctx context.Context) (err error) {
 	if r.writer = r.to.login(3); r.DryRun {
 		return nil
 	}
-	return r.writer.MarkPresentRole(ctx)
+	r.writer, err = destination.Marked(ctx, r.writer)
+	return err
 }
 
 // backup restores a backup as it is.

@@ -57,6 +57,9 @@ func standbyText(s *admin.Standby, lag time.Duration) string {
 	if s.TimeMillis == 0 {
 		text = "the first copy from the cluster " + printable(s.Source) + " is unfinished"
 	}
+	if s.Waits(time.Now().UnixMilli()) {
+		text += "; " + admin.StaleArchive
+	}
 	if s.Problem != "" {
 		text += "; " + printable(s.Problem)
 	}

@@ -5,14 +5,17 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/cli/archive"
 	"github.com/quorddb/quord/internal/cli/backup"
+	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/migrate"
-	"github.com/quorddb/quord/internal/cli/moment"
 	"github.com/quorddb/quord/internal/cli/standby"
+	"github.com/quorddb/quord/internal/serving/promotion"
 )
 
 func (a *app) standbyRole() *cobra.Command {
@@ -36,17 +39,17 @@ func (a *app) standbyRole() *cobra.Command {
 // firstDiscard is the value of --discard-writes without a number.
 const firstDiscard = "first"
 
-func parseDiscard(text string) (standby.Discard, error) {
+func parseDiscard(text string) (promotion.Discard, error) {
 	n, err := strconv.ParseInt(text, 10, 64)
 	switch {
 	case text == "":
 		return 0, nil
 	case text == firstDiscard:
-		return standby.FirstDiscard, nil
+		return promotion.FirstDiscard, nil
 	case err != nil || n < 1:
 		return 0, usagef("--discard-writes=%.40s: want no value, or the number that a refusal has named", text)
 	}
-	return standby.Discard(n), nil
+	return promotion.Discard(n), nil
 }
 
 func (a *app) standbyFollow() *cobra.Command {
@@ -78,7 +81,7 @@ func (a *app) standbyFollow() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			d, err = d.Use(cmd.Context(), r.to.login(2), r.DryRun, a.err)
+			d, err = standby.UseDiscard(cmd.Context(), r.to.login(2), d, r.DryRun, a.err)
 		}
 		if err == nil {
 			r.from, err = open(args[0])
@@ -95,12 +98,12 @@ func (a *app) standbyFollow() *cobra.Command {
 		case r.DryRun:
 			return errors.Join(err, r.copied(r.to, "copied", result.Counts, true))
 		}
-		return errors.Join(err, r.printStandby(result))
+		return errors.Join(err, r.printStandby(result.Result))
 	}
 	return cmd
 }
 
-func (r *restoring) followAsStandby(ctx context.Context, d standby.Discard) (standby.Result, error) {
+func (r *restoring) followAsStandby(ctx context.Context, d promotion.Discard) (standby.Result, error) {
 	r.status = newProgress(r.err)
 	defer r.status.show("")
 	r.Progress = backup.Progress{Log: r.status, Show: r.status.show}
@@ -143,7 +146,7 @@ func (a *app) standbyPromote() *cobra.Command {
 			}
 			p.Plan = func() (*archive.Plan, error) { return r.plan(cmd.Context(), archive.Moment{}) }
 		}
-		if err := a.confirmFound(cmd.Context(), promoteStep, r.DryRun, func() string { return r.to.addr + " would take the writes of clients" }); err != nil {
+		if err := a.confirmFound(cmd.Context(), promoteStep, r.DryRun, func() string { return promotedMoment(cmd.Context(), r.to) }); err != nil {
 			return err
 		}
 		result, err := p.Promote(cmd.Context())
@@ -155,6 +158,29 @@ func (a *app) standbyPromote() *cobra.Command {
 	return cmd
 }
 
+// promotedMoment names the moment with which a standby would take writes, as far as its follower has recorded that.
+func promotedMoment(ctx context.Context, t *target) string {
+	text := t.addr + " would take the writes of clients"
+	c := t.dial(client.DialTimeout)
+	defer c.Close()
+	var status struct{ Backups admin.Backups }
+	err := c.Ask(ctx, &status, "QUORD.STATUS")
+	s := status.Backups.Standby
+	switch {
+	case err != nil:
+		return text + "\n" + unknownCost("its moment", err)
+	case !s.IsRole():
+		return text
+	case s.TimeMillis == 0:
+		return text + "\nits first copy is unfinished"
+	}
+	text += "\nit was last known to be at " + momentText(time.UnixMilli(s.TimeMillis))
+	if s.Waits(time.Now().UnixMilli()) {
+		text += "\nall later writes would be missing, because " + admin.StaleArchive
+	}
+	return text
+}
+
 // standbyJSON is the output of `quord standby` with --json.
 type standbyJSON struct {
 	Promoted bool `json:"promoted"`
@@ -162,9 +188,11 @@ type standbyJSON struct {
 	AtMillis int64 `json:"at_ms"`
 	Whole    bool  `json:"whole"`
 	DryRun   bool  `json:"dry_run"`
+	// AgeMillis is the time since that moment, if that is known. The cluster lacks the writes that the source has taken meanwhile.
+	AgeMillis *int64 `json:"age_ms,omitempty"`
 }
 
-func (r *restoring) printStandby(result standby.Result) error {
+func (r *restoring) printStandby(result promotion.Result) error {
 	out := standbyJSON{Promoted: result.Promoted, Whole: result.Whole, DryRun: r.DryRun}
 	text := r.to.addr + " stays a standby"
 	if result.Promoted {
@@ -175,7 +203,10 @@ func (r *restoring) printStandby(result standby.Result) error {
 	case result.Whole:
 		out.AtMillis, text = result.At.UnixMilli(), text+". It has the keys as of "+momentText(result.At)
 	default:
-		out.AtMillis, text = result.At.UnixMilli(), text+". It was last known to be at "+moment.Format(result.At)+", and may not be one whole moment"
+		out.AtMillis, text = result.At.UnixMilli(), text+". It was last known to be at "+momentText(result.At)+", and may not be one whole moment"
+	}
+	if !result.At.IsZero() {
+		out.AgeMillis = new(time.Since(result.At).Milliseconds())
 	}
 	if r.to.asJSON {
 		return printJSON(r.out, out)

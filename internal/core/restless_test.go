@@ -17,7 +17,6 @@ import (
 // die, stall or are cut off.
 type restlessWorld struct {
 	*world
-	others func() // the work of other clients in each step; may be nil
 	calm   bool   // no further fault begins
 	mend   func() // ends the present fault; nil without one
 	mendAt time.Duration
@@ -88,8 +87,6 @@ func (w *restlessWorld) step() {
 		w.failLeader()
 	case n == 6:
 		w.splitAny()
-	case w.others != nil:
-		w.others()
 	}
 	w.run(time.Duration(w.rng.IntN(20)) * time.Millisecond)
 	if w.Now() > 10*time.Minute {

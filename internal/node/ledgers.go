@@ -12,6 +12,7 @@ import (
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/front/operator"
+	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/ledger"
 )
 
@@ -27,6 +28,9 @@ func (b *backend) AddLedger(ctx context.Context, l slot.Ledger) (slot.Ledger, er
 			return l, fmt.Errorf("the keys of %s belong to the ledger %q with the id %s", l.Keyspace(), old.Prefix, old.ID)
 		}
 		return *old, nil
+	}
+	if r.Role().IsStandby() { // a ledger stays for good, and would refuse the source's keys with its prefix
+		return l, operator.Refusal(command.ErrReadOnly)
 	}
 	if l.ID == (slot.LedgerID{}) {
 		rand.Read(l.ID[:]) //nolint:errcheck // never fails

@@ -73,7 +73,7 @@ func TestAnImportReadsLargeElements(t *testing.T) {
 			replies, err := r.ask(ctx, commands)
 			for i := range replies {
 				if len(fmt.Sprint(replies[i])) > 8<<20 {
-					replies[i] = errors.New("ERR the reply would take more than 8 MiB")
+					replies[i] = keycopy.ReplyError("ERR the reply would take more than 8 MiB")
 				}
 			}
 			return replies, err
@@ -172,7 +172,7 @@ func plain(v resp.Value) any {
 	case '_':
 		return nil
 	case '-':
-		return errors.New(string(v.Text))
+		return keycopy.ReplyError(string(v.Text))
 	case ':':
 		n, _ := v.Int()
 		return n

@@ -166,7 +166,7 @@ func TestBackupAndRestore(t *testing.T) {
 	ctx, dest := within(t, 8*time.Minute, "the backup and the restores"), t.TempDir()
 	db := client(t, c.Nodes[0])
 	fillAllKinds(ctx, t, db)
-	fillBlobs(ctx, t, db, "fixed:blob:", 14)
+	fillBlobs(ctx, t, db, "fixed:blob:", 17) // enough for several nodes at once
 	want := fixedKeys(ctx, t, c.Nodes[0])
 	if saved, err := db.LastSave(ctx).Result(); err != nil || saved != 0 {
 		t.Errorf("LASTSAVE without a backup: %d, %v", saved, err)

@@ -2,10 +2,13 @@ package e2e
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -44,6 +47,7 @@ func TestAStandbyIsARole(t *testing.T) {
 		other := client(t, c.Nodes[1])
 		_, inTransaction := other.TxPipelined(ctx, func(p redis.Pipeliner) error { return p.Set(ctx, "a", "stray", 0).Err() })
 		errs := []error{inTransaction, other.MSet(ctx, "a", 0, "b", 0).Err(), other.FlushAll(ctx).Err(), other.Do(ctx, "FT.CREATE", "i", "SCHEMA", "f", "TAG").Err()}
+		errs = append(errs, spare.db.Do(ctx, "QUORD.LEDGER", "ADD", "audit:").Err())
 		for key := range strings.SplitSeq("abcdefghijklmnopqrstuvwxyz", "") {
 			errs = append(errs, other.Do(ctx, "SET", key, "stray").Err())
 		}
@@ -535,4 +539,34 @@ func TestAPromotionKeepsTheNamesOfTheCopies(t *testing.T) {
 	source.do(ctx, t, "ACL DELUSER former")
 	f = spare.startFollower(ctx, t, source, "--users", "--discard-writes")
 	until(ctx, t, func() bool { return len(spare.db.ACLUsers(ctx).Val()) == 1 }, f.output)
+}
+
+// A standby of three outlasts the node that its follower was given. When the archiver dies too, the user learns how old the keys are.
+func TestAStandbyLosesItsNodeAndItsArchiver(t *testing.T) {
+	t.Parallel()
+	ctx := within(t, 4*time.Minute, "the standby")
+	source, c := newSite(t), newCluster(t, cluster.Config{Nodes: 3, Tablets: 2})
+	other := site{c.Nodes[1], client(t, c.Nodes[1]), ""}
+	source.do(ctx, t, "SET a 1")
+	archiver := source.archive(ctx, t)
+	f := site{Node: c.Nodes[0]}.startFollower(ctx, t, source, "--users")
+	must(t, c.Nodes[0].Kill())
+	source.do(ctx, t, "SET a 2")
+	other.wantAt(ctx, t, "a", "2")
+
+	archiver.kill()
+	waits := regexp.MustCompile(`waiting_ms:[1-9]`)
+	until(ctx, t, func() bool { return waits.MatchString(fmt.Sprint(other.db.Do(ctx, "QUORD.STATUS").Val())) }, f.output)
+	const blame = "the archive has no later moment: check `quord backup --follow`"
+	expect(ctx, t, other.Node, 0, blame, "status")
+	expect(ctx, t, other.Node, 0, "s ago\nquord: all later writes would be missing, because "+blame, "standby", "promote", "--dry-run")
+	out, log, code, err := cluster.Run(ctx, "standby", "promote", "--json", "--addr", other.Addr)
+	var result struct {
+		Whole bool
+		Age   int64 `json:"age_ms"`
+	}
+	if err := errors.Join(err, json.Unmarshal(out, &result)); err != nil || code != 0 || !result.Whole || result.Age < 15_000 {
+		t.Errorf("the promotion ends with %d, %v:\n%s%s%s", code, err, log, out, f.output())
+	}
+	must(t, f.Wait())
 }

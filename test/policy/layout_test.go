@@ -178,6 +178,7 @@ var layout = map[string]struct {
 	"internal/serving/watching":     {pure, "command eval fanout format pipeline request slot"},
 	"internal/serving/definitions":  {pure, "allkeys command eval fanout pipeline record request resp script search/catalog search/schema slot"},
 	"internal/serving/fencing":      {pure, "command fanout request role"},
+	"internal/serving/promotion":    {pure, "admin role"},
 	"internal/serving/allkeys":      {pure, "command eval fanout format record request resp search/catalog slot"},
 	"internal/serving/gather":       {pure, "eval fanout format pipeline request resp search/catalog search/exchange search/ft search/schema slot"},
 	"internal/serving/longread":     {pure, "collection eval ident kv longstring record request serving statemachine tablet"},
@@ -214,7 +215,7 @@ var layout = map[string]struct {
 	"internal/node/config": {shell, "duration eviction jointoken slot"},
 	"internal/node": {
 		shell,
-		`acl admin audit authority census config core driver eval failover family format hints hot httpd ident indexing jointoken kv layouts ledger links loop membership mover
+		`acl admin audit authority census command config core driver eval failover family format hints hot httpd ident indexing jointoken kv layouts ledger links loop membership mover
 		notices operator peer pipeline policy pubsub recovery registry request resp ring role search/ft secure sentinel server slot slowmotion statemachine store topology web
 		wire disks placement`,
 	},
@@ -234,19 +235,20 @@ var layout = map[string]struct {
 	"internal/cli/keycopy":    {pure, "bloom jsondump jsontext rdb search/catalog"},
 	"internal/cli/bench":      {shell, "resp"},
 	"internal/cli/bucket":     {shell, ""},
-	"internal/cli/backup":     {shell, "admin bucket client eval format keycopy ledger parts pattern record role search/catalog slot tempdir"},
-	"internal/cli/archive":    {shell, "admin backup bucket client codec command format history keycopy moment parts record scratch slot tempdir"},
+	"internal/cli/backup":     {shell, "admin bucket client eval format keycopy ledger parts pattern record search/catalog slot target tempdir"},
+	"internal/cli/archive":    {shell, "admin backup bucket client codec command format history keycopy moment parts record scratch slot target tempdir"},
 	"internal/cli/moment":     {shell, "duration"},
 	"internal/cli/pattern":    {shell, "eval"},
 	"internal/cli/writerkey":  {shell, ""},
-	"internal/cli/client":     {shell, "resp role"},
+	"internal/cli/client":     {shell, "keycopy resp"},
 	"internal/cli/deployment": {shell, "admin client keycopy pattern slot"},
-	"internal/cli/scratch":    {shell, "eval format kv parts record request resp search/catalog slot statemachine store tempdir types/json"},
+	"internal/cli/target":     {shell, "admin client deployment role"},
+	"internal/cli/scratch":    {shell, "eval format keycopy kv parts record request resp search/catalog slot statemachine store tempdir types/json"},
 	"internal/cli/redisfile":  {shell, "bloom command keycopy rdb resp scratch search/catalog search/schema slot types/stream"},
-	"internal/cli/migrate":    {shell, "client deployment keycopy pattern rdb record redisfile role scratch search/catalog tempdir"},
+	"internal/cli/migrate":    {shell, "client deployment keycopy pattern rdb record redisfile role scratch search/catalog target tempdir"},
 	"internal/cli/redisconf":  {shell, "acl auth command config eviction node resp server tuning"},
-	"internal/cli/standalone": {shell, "client deployment migrate node record redisconf redisfile tempdir"},
-	"internal/cli/standby":    {shell, "admin archive backup client deployment keycopy migrate moment record role"},
+	"internal/cli/standalone": {shell, "client migrate node record redisconf redisfile tempdir"},
+	"internal/cli/standby":    {shell, "admin archive backup client keycopy migrate moment promotion record role target"},
 }
 
 // commands may import any package of the module except those for tests.

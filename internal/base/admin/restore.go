@@ -25,6 +25,9 @@ type Standby struct {
 	Ended bool `json:"ended"`
 	// Keyspaces tells that the keyspaces are copied too.
 	Keyspaces bool `json:"keyspaces"`
+	// WaitingMillis, if not 0, is when the command last found that the archive ends at TimeMillis, although later moments were due.
+	// It is only for people, and earlier releases drop it.
+	WaitingMillis int64 `json:"waiting_ms,omitempty"`
 
 	// Period is that of the cluster's role as a standby. It is 0 for `quord restore --follow`, which sets none of the next fields.
 	Period int64 `json:"period,omitempty"`
@@ -44,6 +47,15 @@ func (s *Standby) IsRole() bool { return s != nil && s.Period > 0 }
 
 // Latest returns the latest moment of which the cluster may have changes, in milliseconds since 1970.
 func (s *Standby) Latest() int64 { return max(s.TimeMillis, s.CopyingMillis) }
+
+// Waits reports whether the command runs, and has copied all of an archive that does not grow. now is in milliseconds since 1970.
+func (s *Standby) Waits(now int64) bool {
+	const renewedWithin = 30 * time.Second
+	return s.WaitingMillis != 0 && !s.Paused && !s.Ended && now-s.WaitingMillis < renewedWithin.Milliseconds()
+}
+
+// StaleArchive is the advice for a standby that Waits.
+const StaleArchive = "the archive has no later moment: check `quord backup --follow` at the source"
 
 // Forgets reports whether the record lacks a moment that another follower of the same period has stored. If it replaced that one's record,
 // an archive could set the standby back unnoticed.
@@ -118,6 +130,9 @@ func (b Backups) Explain(out *Status, now int64) {
 		trouble = "is paused"
 	case s.TimeMillis == 0:
 		trouble = "has not finished its first copy"
+	case now-s.TimeMillis > maxStandbyLag.Milliseconds() && s.Waits(now):
+		out.Warnings = append(out.Warnings, "this standby is more than a minute behind, because "+StaleArchive)
+		return
 	case now-s.TimeMillis > maxStandbyLag.Milliseconds():
 		trouble = "is more than a minute behind"
 	case s.Problem != "":

@@ -10,6 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/cli/backup"
 	"github.com/quorddb/quord/internal/cli/bucket"
 	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/cli/target"
 	"github.com/quorddb/quord/internal/redis/history"
 )
 
@@ -58,7 +59,7 @@ func Follow(ctx context.Context, node client.Login, to bucket.Bucket, o FollowOp
 type follower struct {
 	FollowOptions
 	node    client.Login
-	cluster *backup.Cluster
+	cluster *target.Quord
 	files   *writer
 	backups *backups
 	watch   *watch
@@ -67,7 +68,7 @@ type follower struct {
 }
 
 func follow(ctx context.Context, node client.Login, to bucket.Bucket, o FollowOptions) error {
-	c, err := backup.Connect(ctx, node)
+	c, err := target.Connect(ctx, node)
 	if err != nil {
 		return err
 	}
@@ -172,7 +173,7 @@ func (f *follower) step(ctx, storing context.Context) error {
 		f.Show(fmt.Sprintf("following: %d changes, until %s", f.changes, show(f.files.next.until)))
 	}
 	if small {
-		pause(ctx, readPause)
+		_ = client.Pause(ctx, readPause)
 	}
 	return nil
 }
@@ -210,7 +211,7 @@ func (f *follower) retry(ctx, storing context.Context, err error) error {
 		}
 	}
 	f.cluster.Next()
-	pause(ctx, retryPause)
+	_ = client.Pause(ctx, retryPause)
 	return f.checkNode(ctx)
 }
 
@@ -218,7 +219,7 @@ func (f *follower) retry(ctx, storing context.Context, err error) error {
 func (f *follower) checkNode(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, client.DialTimeout)
 	defer cancel()
-	c, err := backup.Connect(ctx, f.node)
+	c, err := target.Connect(ctx, f.node)
 	if code := client.Code(err); code == "WRONGPASS" || code == "NOAUTH" {
 		return err
 	}
@@ -247,7 +248,7 @@ func (f *follower) awaitCut(ctx context.Context) error {
 		f.files.begin(cursor, nil)
 		return nil
 	}
-	if pause(ctx, readPause); !f.backups.takeFailure() {
+	if client.Pause(ctx, readPause) != nil || !f.backups.takeFailure() {
 		return nil
 	}
 	limited, cancel := context.WithTimeout(ctx, readTimeout)
@@ -274,14 +275,7 @@ func (f *follower) putter(a *Archive) func(context.Context, file, []byte) error 
 				return a.problem(file, fmt.Errorf("write it: %w", err))
 			}
 			trouble.note(fmt.Errorf("write to %s: %w", a.Path(), err))
-			pause(ctx, retryPause)
+			_ = client.Pause(ctx, retryPause)
 		}
-	}
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
 	}
 }

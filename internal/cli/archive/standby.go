@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorddb/quord/internal/cli/backup"
 	"github.com/quorddb/quord/internal/cli/bucket"
+	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/keycopy"
 	"github.com/quorddb/quord/internal/cli/scratch"
 	"github.com/quorddb/quord/internal/redis/history"
@@ -33,6 +34,8 @@ type Mirror interface {
 // State is one moment of the source. It is valid during a call of a Mirror.
 type State struct {
 	Time time.Time
+	// Last tells that the latest look at the archive has found no later moment.
+	Last bool
 	// Keys has the keys, libraries and indexes. Omitted tells that it omits some keys.
 	Keys    keycopy.Private
 	Omitted bool
@@ -74,6 +77,7 @@ type standby struct {
 	base  base
 	last  *loaded   // without its content; nil if no file follows the backup
 	time  int64     // of the keys in the store
+	atEnd bool      // see State.Last
 	heard time.Time // of the last file, or of the last look for another branch
 
 	// changed holds the keys that the mirror lacks, and all tells that any other may differ, too.
@@ -105,12 +109,15 @@ func (p *Plan) Standby(ctx context.Context, to Mirror, once bool, progress backu
 	}
 	rest := context.WithoutCancel(ctx) // the end of ctx interrupts no command
 	reading, writing := trouble{log: s.Log}, trouble{log: s.Log}
-	for polls := new(poller); ctx.Err() == nil; pause(ctx, pollEvery) {
-		if err := polls.poll(ctx, s); errors.Is(err, bucket.ErrCredentials) {
+	for polls := new(poller); ctx.Err() == nil; _ = client.Pause(ctx, pollEvery) {
+		before := s.time
+		err := polls.poll(ctx, s)
+		s.atEnd = err == nil && s.time == before
+		if errors.Is(err, bucket.ErrCredentials) {
 			return s.endWith(rest, err)
 		} else if err != nil && ctx.Err() == nil {
 			reading.note(err)
-			pause(ctx, retryPause)
+			_ = client.Pause(ctx, retryPause)
 		} else if err == nil {
 			reading.end("the standby follows the archive again")
 		}
@@ -442,7 +449,7 @@ func (s *standby) copy(ctx context.Context) error {
 
 // state describes the store for the mirror.
 func (s *standby) state() *State {
-	state := &State{Time: time.UnixMilli(s.time), Policies: s.policies, All: s.all, NewIndexes: s.indexes, Omitted: s.omitted() != nil}
+	state := &State{Time: time.UnixMilli(s.time), Last: s.atEnd, Policies: s.policies, All: s.all, NewIndexes: s.indexes, Omitted: s.omitted() != nil}
 	state.Keys.In = func(database int) keycopy.Ask {
 		return func(ctx context.Context, commands [][]any) ([]any, error) {
 			return s.store.Ask(ctx, database, commands)

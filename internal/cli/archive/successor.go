@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/cli/backup"
+	"github.com/quorddb/quord/internal/cli/client"
 )
 
 // A recovered or rebuilt cluster has a new id, so its follower begins another archive, and the old one falls silent. A standby does not
@@ -61,7 +62,7 @@ func (l *lookout) watch(ctx context.Context, at int64) error {
 	if time.Since(l.moved) <= stale || time.Since(l.asked) < askEvery {
 		return nil
 	}
-	pause(ctx, pollEvery) // a standby makes one listing in this time
+	_ = client.Pause(ctx, pollEvery) // a standby makes one listing in this time
 	if err := l.check(ctx, at); errors.Is(err, errSucceeded) {
 		return err
 	}

@@ -12,6 +12,8 @@ import (
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/cli/backup"
+	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/cli/target"
 )
 
 const (
@@ -23,7 +25,7 @@ const (
 var errHistoryOff = errors.New("the cluster keeps no history of its changes: switch it on with `quord set history 1h`")
 
 // checkHistory returns the status of a cluster that keeps history.
-func checkHistory(ctx context.Context, c *backup.Cluster) (s admin.Status, err error) {
+func checkHistory(ctx context.Context, c *target.Quord) (s admin.Status, err error) {
 	if err := c.Ask(ctx, &s, "QUORD.STATUS"); err != nil {
 		return s, err
 	}
@@ -87,7 +89,7 @@ func (w *watch) current() admin.Archive {
 }
 
 // run works with its own connection until ctx ends.
-func (w *watch) run(ctx context.Context, c *backup.Cluster, log io.Writer) {
+func (w *watch) run(ctx context.Context, c *target.Quord, log io.Writer) {
 	defer c.Close()
 	var (
 		known    []byte
@@ -95,9 +97,9 @@ func (w *watch) run(ctx context.Context, c *backup.Cluster, log io.Writer) {
 		due      time.Time
 		trouble  = trouble{log: log}
 	)
-	for ; ctx.Err() == nil; pause(ctx, watchEvery) {
+	for ; ctx.Err() == nil; _ = client.Pause(ctx, watchEvery) {
 		limited, cancel := context.WithTimeout(ctx, readTimeout)
-		items, err := c.Policies(limited)
+		items, err := backup.Policies(limited, c)
 		if err == nil && (known == nil || !bytes.Equal(items, known)) {
 			known = append([]byte{}, items...)
 			w.mu.Lock()
@@ -121,7 +123,7 @@ func (w *watch) run(ctx context.Context, c *backup.Cluster, log io.Writer) {
 	}
 }
 
-func tell(ctx context.Context, c *backup.Cluster, r admin.Archive) error {
+func tell(ctx context.Context, c *target.Quord, r admin.Archive) error {
 	b, err := json.Marshal(r)
 	if err == nil {
 		_, err = c.Do(ctx, "QUORD.BACKUP", "ARCHIVED", b)

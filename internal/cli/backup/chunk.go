@@ -16,6 +16,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/quorddb/quord/internal/cli/bucket"
+	"github.com/quorddb/quord/internal/cli/client"
 )
 
 const (
@@ -130,7 +131,7 @@ func (b *Backup) readChunk(ctx context.Context, i int) ([]byte, error) {
 	var items []byte
 	switch {
 	case ctx.Err() != nil:
-		return nil, errInterrupted
+		return nil, client.ErrInterrupted
 	case err != nil:
 	case int64(len(file)) != want.Size:
 		err = fmt.Errorf("it is damaged: it has %d bytes instead of %d", len(file), want.Size)

@@ -1,6 +1,6 @@
 // Package backup makes, verifies and restores backups of a running cluster.
 //
-// Take asks the cluster for a cut (package cut), reads each tablet's snapshot through a node, and writes files to a bucket. Verify reads
+// Take asks the cluster for a cut (package cut), reads each tablet's snapshot at a replica, and writes files to a bucket. Verify reads
 // all of them. Restore verifies them, and then stores their content with commands, so the cluster may have any size.
 //
 // # Files
@@ -13,6 +13,7 @@
 //
 // The chunks together hold a sequence of items (package parts): the keyspaces, the users, and the content of each tablet. A chunk has
 // about 4 MiB of whole items, and a Time item before its first key. It is compressed with zstd, and then perhaps encrypted with age.
+// Tablets that were read at once take turns. Each turn has whole keys, and a Time item before the first one.
 //
 // The manifest is written last, after all chunks are durable. Without it there is no backup. It is never encrypted, and names no keys:
 //

@@ -11,6 +11,7 @@ import (
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cli/bucket"
+	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/tempdir"
 	"github.com/quorddb/quord/internal/redis/parts"
 )
@@ -42,7 +43,7 @@ func NewDraft(from *Backup, at time.Time, named bool) (*Draft, error) {
 func (d *Draft) Add(ctx context.Context, item parts.Item) error {
 	switch {
 	case ctx.Err() != nil:
-		return errInterrupted
+		return client.ErrInterrupted
 	case item.Kind == parts.TimeItem:
 		return nil
 	case item.Kind == parts.KeyItem:

@@ -150,9 +150,28 @@ func TestWrongContentIsRefused(t *testing.T) {
 	} {
 		b := newBackup(bucket.Dir(t.TempDir()), 0, ownCluster)
 		change(b.Manifest)
-		must(t, writeFiles(b, nil))
+		if err := writeFiles(b, nil); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("the backup ends with %v, want %s", err, want)
+		}
+		manifest, err := b.encode()
+		must(t, err)
+		must(t, b.bucket.Put(t.Context(), path.Join(b.folder, manifestFile), manifest))
 		if _, err := verify(b.Path(), nil); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %s", err, want)
+		}
+	}
+}
+
+// With --keep, a backup whose manifest is too long for its reader would take the place of the last good one.
+func TestAManifestIsWrittenOnlyIfItCanBeRead(t *testing.T) {
+	b := newBackup(bucket.Dir(t.TempDir()), 0, ownCluster)
+	must(t, writeFiles(b, nil))
+	manifest, err := b.encode()
+	must(t, err)
+	for _, limit := range []int{len(manifest) - 1, len(manifest)} {
+		_, unread := b.bucket.Get(t.Context(), path.Join(b.folder, manifestFile), int64(limit))
+		if err := checkReadable(manifest, limit); (err == nil) != (unread == nil) {
+			t.Errorf("with a limit of %d bytes, the writer gets %v, and the reader %v", limit, err, unread)
 		}
 	}
 }

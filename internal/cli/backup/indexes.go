@@ -2,14 +2,13 @@ package backup
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/keycopy"
+	"github.com/quorddb/quord/internal/cli/target"
 	"github.com/quorddb/quord/internal/redis/parts"
 	"github.com/quorddb/quord/internal/redis/search/catalog"
 )
@@ -43,7 +42,7 @@ func (r *restoring) planIndexes(ctx context.Context, c *Content) (commands [][]s
 		return nil, fmt.Errorf("%w; or %s", err, advice)
 	}
 	var present *catalog.Catalog
-	reply, err := r.cluster.do(ctx, "QUORD.INDEXES")
+	reply, err := r.cluster.Do(ctx, "QUORD.INDEXES")
 	if err == nil {
 		present, err = keycopy.ParseIndexes(reply)
 	}
@@ -67,36 +66,32 @@ func (r *restoring) planIndexes(ctx context.Context, c *Content) (commands [][]s
 var lostBy = map[string]string{"FT.DROPINDEX": "index", "FT.ALIASDEL": "alias"}
 
 // createIndexes gives the cluster the indexes and aliases of the content.
-func (r *restoring) createIndexes(ctx context.Context, c *Content) error {
+func (r *restoring) createIndexes(ctx context.Context, c *Content) (err error) {
 	var failed []string
-	for until := time.Now().Add(r.cluster.patience); ; {
-		commands, err := r.planIndexes(ctx, c)
-		for err == nil && len(commands) > 0 {
-			if err = r.changeIndexes(ctx, commands[0]); err == nil {
-				commands, until = commands[1:], time.Now().Add(r.cluster.patience)
+	for done := false; !done && err == nil; { // each command that fails gets the whole patience
+		err = target.Retry(ctx, r.cluster.Patience, func() (again bool, err error) {
+			commands, err := r.planIndexes(ctx, c)
+			for _, words := range commands {
+				err = r.changeIndexes(ctx, words)
+				if client.Code(err) != "" && !slices.Equal(words, failed) {
+					failed = words // it may have been sent twice, because its node has failed
+					return false, nil
+				}
+				if err != nil {
+					err = fmt.Errorf("%s %.64q: %w", words[0], words[1], err)
+					break
+				}
 			}
-		}
-		switch code := client.Code(err); {
-		case err == nil:
-			return nil
-		case len(commands) > 0 && code != "" && !slices.Equal(commands[0], failed):
-			failed = commands[0] // it may have been sent twice, because its node has failed
-			continue
-		case (code == "UNCERTAIN" || code == "CLUSTERDOWN") && time.Now().Before(until):
-			if pause(ctx, retryPause) == nil {
-				continue
-			}
-			return errors.Join(err, errInterrupted)
-		case len(commands) > 0:
-			return fmt.Errorf("%s %.64q: %w", commands[0][0], commands[0][1], err)
-		}
-		return err
+			done = err == nil
+			return target.KindOf(err) == target.Passing, err
+		})
 	}
+	return err
 }
 
 // changeIndexes executes a command in database 0. The connection may have selected another one for the keys.
 func (r *restoring) changeIndexes(ctx context.Context, words []string) error {
-	return r.cluster.try(ctx, func(node *client.Client) (err error) {
+	return r.cluster.Try(ctx, func(node *client.Client) (err error) {
 		if _, err = node.Do(ctx, "SELECT", 0); err == nil {
 			_, err = node.Do(ctx, keycopy.Command(words)...)
 		}

@@ -14,7 +14,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/search/catalog"
 )
 
-func (c *target) answerIndexes(s *session, words []string) string {
+func (c *fakeTarget) answerIndexes(s *session, words []string) string {
 	if words[0] == "QUORD.INDEXES" {
 		commands := catalog.Empty.Commands(c.indexes)
 		out := resp.AppendArray(nil, len(commands))

@@ -55,7 +55,7 @@ func MostSpecificFirst(all []Keyspace) []Keyspace {
 	return slices.SortedStableFunc(slices.Values(all), func(a, b Keyspace) int { return len(b.Prefix) - len(a.Prefix) })
 }
 
-// ParsePolicies returns the keyspaces, and the users as a users.acl, from the result of Cluster.Policies.
+// ParsePolicies returns the keyspaces, and the users as a users.acl, from the result of Policies.
 func ParsePolicies(items []byte) (keyspaces []Keyspace, users string, err error) {
 	var c Content
 	err = c.addChunk(items)

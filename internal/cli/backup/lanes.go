@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -10,8 +11,12 @@ import (
 // A node executes one pipeline of a connection at a time. So that it reads, syncs and evaluates at once, a restore sends the pipelines
 // of whole keys on further connections of its attempt. If one fails, a new attempt supersedes them all, and the first connection repeats it.
 
-// maxLanes bounds the pipelines under way.
-const maxLanes = 4
+// maxLanes bounds the pipelines under way to one node. Several leaders get up to maxSpreadLanes, until these have maxSpreadBytes.
+const (
+	maxLanes       = 4
+	maxSpreadLanes = 32
+	maxSpreadBytes = 16 * batchBytes
+)
 
 // flight is a pipeline under way.
 type flight struct {
@@ -26,25 +31,75 @@ type flight struct {
 // dispatch begins to execute the batch, or executes it if its order matters.
 func (s *storer) dispatch(ctx context.Context) error {
 	ordered := slices.ContainsFunc(s.batch, func(w write) bool { return w.key.Part == nil || w.head.Number > 0 || !w.head.Last })
-	if !ordered && len(s.flights) == maxLanes {
+	for !ordered && s.isFull(s.destination()) {
 		if err := s.land(ctx); err != nil {
 			return err
 		}
 	}
-	first := s.cluster.client
-	if ordered || first == nil || first.Attempt == 0 {
+	if ordered || !s.cluster.HasAttempt() {
 		return s.flush(ctx)
 	}
-	f := &flight{batch: s.batch, bytes: s.bytes, ended: make(chan struct{})}
+	f := &flight{lane: s.laneTo(s.destination()), batch: s.batch, bytes: s.bytes, ended: make(chan struct{})}
 	s.batch, s.bytes = make([]write, 0, len(f.batch)), 0
-	if n := len(s.idle) - 1; n >= 0 {
-		f.lane, s.idle = s.idle[n], s.idle[:n]
-	} else {
-		f.lane = client.New(first.Login, replyTimeout)
-	}
 	s.flights = append(s.flights, f)
 	go f.run(ctx)
 	return nil
+}
+
+// destination returns the address to which the batch goes.
+func (s *storer) destination() string {
+	return cmp.Or(s.leaders.of(s.batch[0].key.Name), s.cluster.Login().Addr)
+}
+
+// isFull reports whether the next pipeline for a node has to wait for the oldest one. With a longer queue, the commands of a slow leader
+// would time out.
+func (s *storer) isFull(addr string) bool {
+	bytes, waiting := 0, 0
+	for _, f := range s.flights {
+		bytes += f.bytes
+		if f.lane.Addr == addr && !f.hasEnded() {
+			waiting++
+		}
+	}
+	if len(s.flights) < maxLanes {
+		return false
+	}
+	return !s.leaders.spread() || waiting >= maxLanes || len(s.flights) >= maxSpreadLanes || bytes >= maxSpreadBytes
+}
+
+func (f *flight) hasEnded() bool {
+	select {
+	case <-f.ended:
+		return true
+	default:
+		return false
+	}
+}
+
+// laneTo returns an idle connection to a node, or a new one.
+func (s *storer) laneTo(addr string) *client.Client {
+	if i := slices.IndexFunc(s.idle, func(c *client.Client) bool { return c.Addr == addr }); i >= 0 {
+		lane := s.idle[i]
+		s.idle = slices.Delete(s.idle, i, i+1)
+		return lane
+	}
+	if len(s.idle) >= maxSpreadLanes {
+		s.idle[0].Close()
+		s.idle = s.idle[1:]
+	}
+	return s.cluster.Lane(addr)
+}
+
+// endTurn sends the batch if the next keys may belong to another tablet. A pipeline for one tablet needs no coordinator.
+func (s *storer) endTurn(ctx context.Context) error {
+	if len(s.backup.Chunks)*chunkSize < spreadFrom {
+		return nil
+	}
+	s.leaders.refresh(ctx, s.cluster)
+	if len(s.leaders.tablets) <= 1 || len(s.batch) == 0 {
+		return nil
+	}
+	return s.dispatch(ctx)
 }
 
 func (f *flight) run(ctx context.Context) {
@@ -80,7 +135,8 @@ func (s *storer) land(ctx context.Context) error {
 	}
 	again, next, bytes := s.flights, s.batch, s.bytes
 	s.closeLanes()
-	s.cluster.close()
+	s.cluster.Close()
+	s.leaders = leaders{} // one of them may have failed
 	for _, f := range again {
 		s.batch, s.bytes = f.batch, f.bytes
 		if err := s.flush(ctx); err != nil {

@@ -47,7 +47,7 @@ func (r *restoring) checkLedgers(ctx context.Context, c *Content) error {
 		return nil
 	}
 	var present admin.Ledgers
-	if err := r.cluster.ask(ctx, &present, "QUORD.LEDGER", "LIST"); err != nil {
+	if err := r.cluster.Ask(ctx, &present, "QUORD.LEDGER", "LIST"); err != nil {
 		return err
 	}
 	for _, l := range c.ledgers {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/cli/target"
 	"github.com/quorddb/quord/internal/redis/parts"
 )
 
@@ -79,8 +80,8 @@ const reportDelay = 1500 * time.Millisecond
 
 // Limited returns the keyspaces of the cluster that have a maxmemory. With exact, it waits until the nodes have reported the latest writes,
 // and until the keys are counted, as long as the patience lasts. A user without the right to list them gets none.
-func (c *Cluster) Limited(ctx context.Context, exact bool) ([]admin.Keyspace, error) {
-	all, err := c.limited(ctx, exact)
+func Limited(ctx context.Context, c *target.Quord, exact bool) ([]admin.Keyspace, error) {
+	all, err := askLimited(ctx, c, exact)
 	if client.Code(err) == "NOPERM" {
 		return nil, nil
 	}
@@ -88,7 +89,7 @@ func (c *Cluster) Limited(ctx context.Context, exact bool) ([]admin.Keyspace, er
 }
 
 // Limits is like Limited, but needs the rights, and also returns the maxmemory of the cluster. That limit has no bytes if it is off.
-func (c *Cluster) Limits(ctx context.Context, exact bool) (whole admin.Limit, keyspaces []admin.Keyspace, err error) {
+func Limits(ctx context.Context, c *target.Quord, exact bool) (whole admin.Limit, keyspaces []admin.Keyspace, err error) {
 	var config map[string]string
 	if err := c.Ask(ctx, &config, "CONFIG", "GET", "maxmemory", "maxmemory-policy"); err != nil {
 		return whole, nil, err
@@ -96,10 +97,10 @@ func (c *Cluster) Limits(ctx context.Context, exact bool) (whole admin.Limit, ke
 	whole = admin.Limit{Policy: config["maxmemory-policy"], Counted: 100}
 	whole.MaxMemory, err = strconv.ParseInt(config["maxmemory"], 10, 64)
 	if err == nil {
-		keyspaces, err = c.limited(ctx, exact)
+		keyspaces, err = askLimited(ctx, c, exact)
 	}
 	if err == nil && whole.MaxMemory > 0 && exact && len(keyspaces) == 0 {
-		err = pause(ctx, reportDelay)
+		err = client.Pause(ctx, reportDelay)
 	}
 	if err == nil && whole.MaxMemory > 0 {
 		var status struct{ Tablets admin.TabletCounts }
@@ -109,7 +110,7 @@ func (c *Cluster) Limits(ctx context.Context, exact bool) (whole admin.Limit, ke
 	return whole, keyspaces, err
 }
 
-func (c *Cluster) limited(ctx context.Context, exact bool) ([]admin.Keyspace, error) {
+func askLimited(ctx context.Context, c *target.Quord, exact bool) ([]admin.Keyspace, error) {
 	for begun := time.Now(); ; {
 		waited := time.Since(begun)
 		var list admin.Keyspaces
@@ -118,10 +119,10 @@ func (c *Cluster) limited(ctx context.Context, exact bool) ([]admin.Keyspace, er
 		}
 		all := slices.DeleteFunc(list.Keyspaces, func(k admin.Keyspace) bool { return k.Limit == nil || k.Limit.MaxMemory == 0 })
 		unsure := slices.ContainsFunc(all, func(k admin.Keyspace) bool { return k.Limit.Counted < 100 || waited < reportDelay })
-		if !exact || !unsure || waited > c.c.patience {
+		if !exact || !unsure || waited > c.Patience {
 			return all, nil
 		}
-		if err := pause(ctx, retryPause); err != nil {
+		if err := client.Pause(ctx, target.RetryPause); err != nil {
 			return nil, err
 		}
 	}
@@ -130,7 +131,7 @@ func (c *Cluster) limited(ctx context.Context, exact bool) ([]admin.Keyspace, er
 // checkLimits follows the last key. It returns an error if evictions have taken restored keys, or would take more of them than at the
 // source. others is the number of keys that do not come from the backup.
 func (r *restoring) checkLimits(ctx context.Context, c *Content, others int64) error {
-	limited, err := (&Cluster{r.cluster}).Limited(ctx, true)
+	limited, err := Limited(ctx, r.cluster, true)
 	for _, k := range limited {
 		own, l := KeyspaceOf(k), k.Limit
 		over := fmt.Sprintf("the keyspace %s has %d bytes, and its limit is %d", own.Name(), l.Bytes, l.MaxMemory)
@@ -202,7 +203,7 @@ func (r *restoring) mayHaveExpired(p *parts.Part) bool {
 
 // presence counts the keys that a cluster lacks.
 type presence struct {
-	cluster *cluster
+	cluster *target.Quord
 	batch   []write
 	absent  int
 	named   string // a line for each of the first ones
@@ -223,7 +224,7 @@ func (p *presence) flush(ctx context.Context) error {
 	}
 	commands, asked := pipeline(p.batch)
 	p.batch = nil
-	replies, err := p.cluster.exchange(ctx, commands)
+	replies, err := p.cluster.Exchange(ctx, commands)
 	for i, reply := range replies {
 		if refusal, refused := reply.(client.ReplyError); refused {
 			return fmt.Errorf("look for evicted keys: %w", refusal)

@@ -77,6 +77,17 @@ func (m *Manifest) encode() ([]byte, error) {
 	return fmt.Appendf(nil, "{\"sha256\":%q,\"backup\":%s}\n", checksum(b), b), err
 }
 
+// checkReadable returns an error if a restore would refuse a manifest. Such a backup must fail, because it would take the place of good ones.
+func checkReadable(file []byte, limit int) error {
+	if len(file) > limit {
+		return fmt.Errorf("the manifest would have %d bytes, and a restore reads at most %d: divide the keys among backups with --match", len(file), limit)
+	}
+	if _, err := decodeManifest(file); err != nil {
+		return fmt.Errorf("a restore would refuse the manifest: %w", err)
+	}
+	return nil
+}
+
 func decodeManifest(b []byte) (*Manifest, error) {
 	var file struct {
 		SHA256 string          `json:"sha256"`

@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/cli/target"
 )
 
 // While keys move to other slots, their tablets refuse QUORD.STORE, and keyspaces do not change. A move may take hours, so it does not
@@ -18,7 +19,7 @@ const lookEvery = time.Second / 2
 // keysMove reports whether a move is under way that nothing holds up. Then it tells the user that the restore waits.
 func (r *restoring) keysMove(ctx context.Context) bool {
 	var s admin.Status
-	if err := r.cluster.ask(ctx, &s, "QUORD.STATUS"); err != nil || s.Move == nil || s.Move.Problem != "" || s.Tablets.Unavailable > 0 {
+	if err := r.cluster.Ask(ctx, &s, "QUORD.STATUS"); err != nil || s.Move == nil || s.Move.Problem != "" || s.Tablets.Unavailable > 0 {
 		return false
 	}
 	if !r.waited {
@@ -32,7 +33,7 @@ func (r *restoring) keysMove(ctx context.Context) bool {
 // awaitMove waits as long as keysMove holds. It sends no writes, because a node retries a refused one, and that delays those of others.
 func (r *restoring) awaitMove(ctx context.Context) (err error) {
 	for err == nil && r.keysMove(ctx) {
-		err = pause(ctx, lookEvery)
+		err = client.Pause(ctx, lookEvery)
 	}
 	return err
 }
@@ -43,7 +44,7 @@ func (r *restoring) changeLayout(ctx context.Context, command ...any) error {
 		if err := r.awaitMove(ctx); err != nil {
 			return err
 		}
-		if _, err := r.cluster.do(ctx, command...); !client.MayBeLate(err) || !r.keysMove(ctx) {
+		if _, err := r.cluster.Do(ctx, command...); target.KindOf(err) != target.MayBeLate || !r.keysMove(ctx) {
 			return err
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/cli/target"
 	"github.com/quorddb/quord/internal/redis/parts"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
@@ -70,19 +71,19 @@ func TestARestoreWaitsForAMove(t *testing.T) {
 			}
 			var server sync.WaitGroup
 			server.Go(func() { movingCluster(l, problem, code) })
-			c, err := connect(t.Context(), client.Login{Addr: l.Addr().String()})
+			c, err := target.Connect(t.Context(), client.Login{Addr: l.Addr().String()})
 			if err != nil {
 				t.Fatal(err)
 			}
 			_ = l.Close() // it has its connection
-			c.patience = 0
+			c.Patience = 0
 			var log strings.Builder
 			r := &restoring{cluster: c, RestoreOptions: RestoreOptions{Progress: Progress{Log: &log, Show: func(string) {}}}}
 			err = step(t.Context(), r)
 			if waits := problem == ""; (err == nil) != waits || (strings.Count(log.String(), "the restore waits") == 1) != waits {
 				t.Errorf("%s, with the problem %q: %v, after %q", name, problem, err, log.String())
 			}
-			c.close()
+			c.Close()
 			server.Wait()
 		}
 	}

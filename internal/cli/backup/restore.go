@@ -12,6 +12,7 @@ import (
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/cli/target"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
 )
@@ -50,11 +51,11 @@ func (b *Backup) Restore(ctx context.Context, node client.Login, o RestoreOption
 	if b.Locked() {
 		return nil, fmt.Errorf("%s is encrypted: want --identity with the file of its private key", b.Path())
 	}
-	c, err := connect(ctx, node)
+	c, err := target.Connect(ctx, node)
 	if err != nil {
 		return nil, err
 	}
-	defer c.close()
+	defer c.Close()
 	b.checked = newChecked()
 	r := &restoring{RestoreOptions: o, backup: b, cluster: c, began: time.Now()}
 	if err := r.findStart(ctx); err != nil { // so that a refusal does not take hours
@@ -75,7 +76,7 @@ func (b *Backup) Restore(ctx context.Context, node client.Login, o RestoreOption
 	}
 	var settings map[string]string
 	if err == nil {
-		settings, err = c.settings(ctx)
+		settings, err = askSettings(ctx, c)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w\nnothing was written", err)
@@ -88,7 +89,7 @@ func (b *Backup) Restore(ctx context.Context, node client.Login, o RestoreOption
 		restored.Stored = content.Keys - restored.Expired
 		return restored, nil
 	}
-	c.begin("restore")
+	c.Begin("restore")
 	if err := r.keepTogether(ctx, content.keyspaces); err != nil {
 		return nil, err
 	}
@@ -104,7 +105,7 @@ func (b *Backup) Restore(ctx context.Context, node client.Login, o RestoreOption
 
 // finish follows the last key. After an error the restore stays unfinished, so that the same command tries the rest again.
 func (r *restoring) finish(ctx context.Context, restored *Restored) error {
-	keys, err := r.cluster.countKeys(ctx)
+	keys, err := CountKeys(ctx, r.cluster)
 	if r.Only.All() {
 		restored.Others = max(keys-r.done.Stored, 0)
 	}
@@ -112,10 +113,10 @@ func (r *restoring) finish(ctx context.Context, restored *Restored) error {
 	err = errors.Join(err, r.setPolicies(ctx, restored.keyspaces)) // after the keys, because W may need nodes that have not joined yet
 	err = errors.Join(err, r.checkLimits(ctx, restored.Content, restored.Others))
 	if err == nil {
-		err = r.cluster.recordEnd(ctx, &r.done)
+		err = recordEnd(ctx, r.cluster, &r.done)
 	}
 	if err == nil && r.Users && restored.HasUsers() { // last, because the password of this connection may change
-		if _, refused := r.cluster.do(ctx, "QUORD.USERS", "LOAD", restored.users); refused != nil {
+		if _, refused := r.cluster.Do(ctx, "QUORD.USERS", "LOAD", restored.users); refused != nil {
 			err = fmt.Errorf("the users are not restored: %w", refused)
 		}
 	}
@@ -127,13 +128,13 @@ func (r *restoring) finish(ctx context.Context, restored *Restored) error {
 
 // CheckTarget returns why the cluster of a node would refuse the restore of a Draft of the backup. named is that of NewDraft.
 func (b *Backup) CheckTarget(ctx context.Context, node client.Login, o RestoreOptions, named bool) error {
-	c, err := connect(ctx, node)
+	c, err := target.Connect(ctx, node)
 	if err != nil {
 		return err
 	}
-	defer c.close()
+	defer c.Close()
 	var s admin.Status
-	if err := c.ask(ctx, &s, "QUORD.STATUS"); err != nil {
+	if err := c.Ask(ctx, &s, "QUORD.STATUS"); err != nil {
 		return err
 	}
 	if u := o.Only.among(s.Backups.Restore); u != nil && strings.HasPrefix(u.Name, b.Name+atMoment) {
@@ -161,29 +162,29 @@ func (r *restoring) fail(ctx context.Context, err error) error {
 // Abandon makes the cluster of a node forget its latest unfinished restore, or else its standby, and returns that one. The keys stay.
 // For a standby it first calls endCopy with its source.
 func Abandon(ctx context.Context, node client.Login, endCopy func(source string) error) (*admin.Restore, *admin.Standby, error) {
-	c, err := connect(ctx, node)
+	c, err := target.Connect(ctx, node)
 	if err != nil {
 		return nil, nil, err
 	}
-	defer c.close()
+	defer c.Close()
 	var s admin.Status
-	if err := c.ask(ctx, &s, "QUORD.STATUS"); err != nil {
+	if err := c.Ask(ctx, &s, "QUORD.STATUS"); err != nil {
 		return nil, nil, err
 	}
 	switch b := s.Backups; {
 	case b.Restore != nil:
-		if err := c.login.MarkPresentRole(ctx); err != nil {
+		if err := c.Mark(ctx); err != nil {
 			return nil, nil, err
 		}
-		c.begin("restore") // a stalled node must not end a later one
-		return b.Restore, nil, c.recordEnd(ctx, b.Restore)
+		c.Begin("restore") // a stalled node must not end a later one
+		return b.Restore, nil, recordEnd(ctx, c, b.Restore)
 	case b.Standby.IsRole():
 		return nil, nil, errors.New("this standby refuses writes until `quord standby promote`")
 	case b.Standby != nil:
 		if err := endCopy(b.Standby.Source); err != nil {
 			return nil, nil, err
 		}
-		return nil, b.Standby, c.record(ctx, "STANDBY", nil)
+		return nil, b.Standby, c.Record(ctx, "STANDBY", nil)
 	}
 	return nil, nil, errors.New("the cluster has no unfinished restore, and is no standby")
 }
@@ -192,7 +193,7 @@ func Abandon(ctx context.Context, node client.Login, endCopy func(source string)
 type restoring struct {
 	RestoreOptions
 	backup   *Backup
-	cluster  *cluster
+	cluster  *target.Quord
 	began    time.Time
 	keys     int64         // of the cluster, before this run
 	format   format.Number // of the cluster
@@ -206,7 +207,7 @@ type restoring struct {
 // findStart decides whether the restore begins or continues, or returns why it must not.
 func (r *restoring) findStart(ctx context.Context) error {
 	var s admin.Status
-	if err := r.cluster.ask(ctx, &s, "QUORD.STATUS"); err != nil {
+	if err := r.cluster.Ask(ctx, &s, "QUORD.STATUS"); err != nil {
 		return err
 	}
 	if err := format.Number(s.Upgrade.Format).Require(format.Backups, "a restore"); err != nil {
@@ -215,7 +216,7 @@ func (r *restoring) findStart(ctx context.Context) error {
 	if err := r.checkChoice(s.Backups.Restore); err != nil {
 		return err
 	}
-	keys, err := r.cluster.countKeys(ctx)
+	keys, err := CountKeys(ctx, r.cluster)
 	if err != nil {
 		return err
 	}
@@ -235,7 +236,7 @@ func (r *restoring) findStart(ctx context.Context) error {
 		// Programs, evictions and other restores have gone on, and the number of all keys says nothing about the chosen ones. So this
 		// run stores them all again.
 		r.done.Name = earlier.Name
-	case keys > 0 && r.Replace && r.backup.folder != "" && r.backup.Cluster != r.cluster.id && !continues:
+	case keys > 0 && r.Replace && r.backup.folder != "" && r.backup.Cluster != r.cluster.ID() && !continues:
 		return fmt.Errorf("the backup is of another cluster, and this one has keys (%d): to overwrite them with it, name its folder:%s",
 			keys, list([]*Backup{r.backup}))
 	case keys == 0 || r.Replace:
@@ -249,12 +250,13 @@ func (r *restoring) findStart(ctx context.Context) error {
 	return nil
 }
 
-func (c *cluster) countKeys(ctx context.Context) (keys int64, err error) {
+// CountKeys returns the number of keys in all databases.
+func CountKeys(ctx context.Context, c *target.Quord) (keys int64, err error) {
 	var commands [][]any
 	for db := range record.Databases {
 		commands = append(commands, []any{"SELECT", db}, []any{"DBSIZE"})
 	}
-	replies, err := c.exchange(ctx, commands)
+	replies, err := c.Exchange(ctx, commands)
 	for _, reply := range replies {
 		if refusal, refused := reply.(client.ReplyError); refused {
 			return 0, fmt.Errorf("count the keys of the cluster: %w", refusal)
@@ -268,7 +270,7 @@ func (c *cluster) countKeys(ctx context.Context) (keys int64, err error) {
 // checkRoom returns an error if the limits of the cluster are too low for the content.
 func (r *restoring) checkRoom(ctx context.Context, c *Content) error {
 	var limits map[string]string
-	if err := r.cluster.ask(ctx, &limits, "CONFIG", "GET", "proto-max-bulk-len", "maxmemory", "maxmemory-policy"); err != nil {
+	if err := r.cluster.Ask(ctx, &limits, "CONFIG", "GET", "proto-max-bulk-len", "maxmemory", "maxmemory-policy"); err != nil {
 		return err
 	}
 	maxValue, err1 := strconv.Atoi(limits["proto-max-bulk-len"])

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/cli/target"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -55,11 +56,11 @@ func TestARestoreLeavesNoProtectedKeysUnderALimit(t *testing.T) {
 		must(t, err)
 		accepted := make(chan []string, 1)
 		go func() { accepted <- refusingCluster(l, c.refused) }()
-		to, err := connect(t.Context(), client.Login{Addr: l.Addr().String()})
+		to, err := target.Connect(t.Context(), client.Login{Addr: l.Addr().String()})
 		must(t, err)
 		_ = l.Close() // it has its connection
 		err = (&restoring{cluster: to}).setPolicies(t.Context(), all)
-		to.close()
+		to.Close()
 		if got := <-accepted; !slices.Equal(got, c.want) || err == nil || !strings.Contains(err.Error(), c.named) {
 			t.Errorf("without %s, the cluster gets %q, want %q: %v", c.refused, got, c.want, err)
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/cli/target"
 	"github.com/quorddb/quord/internal/redis/eval"
 )
 
@@ -29,17 +30,17 @@ type Setting struct {
 	Parameter bool `json:"config_set"`
 }
 
-// settings returns the settings of the cluster that the user may read.
-func (c *cluster) settings(ctx context.Context) (map[string]string, error) {
+// askSettings returns the settings of the cluster that the user may read.
+func askSettings(ctx context.Context, c *target.Quord) (map[string]string, error) {
 	var s struct{ Settings map[string]string } // of an admin.Status
-	if err := c.ask(ctx, &s, "QUORD.STATUS"); err != nil {
+	if err := c.Ask(ctx, &s, "QUORD.STATUS"); err != nil {
 		return nil, err
 	}
 	all, command := map[string]string{}, []any{"CONFIG", "GET"}
 	for _, name := range parameters {
 		command = append(command, name)
 	}
-	if err := c.ask(ctx, &all, command...); err != nil && !errors.Is(err, client.ErrRefused) {
+	if err := c.Ask(ctx, &all, command...); err != nil && !errors.Is(err, client.ErrRefused) {
 		return nil, err
 	}
 	for name, value := range s.Settings {

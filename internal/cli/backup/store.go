@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/cli/target"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/parts"
 )
@@ -17,7 +18,8 @@ const (
 	// A pipeline is sent when it has this many bytes or commands.
 	batchBytes    = 1 << 20
 	batchCommands = 2000
-	// recordEvery is the interval at which the cluster is told how far the restore has come.
+	// recordEvery is the interval at which the cluster is told how far the restore has come. No pipeline begins meanwhile, so the
+	// interval is up to ten times as long if the cluster answers slowly.
 	recordEvery = time.Second
 	// maxRestarts bounds how often one key is begun again.
 	maxRestarts = 3
@@ -60,7 +62,7 @@ func (r *restoring) storeAll(ctx context.Context, keys int64) (err error) {
 	m := r.meter("restoring", r.done.Stored+r.done.Expired, keys)
 	for restarts := 0; restarts < maxRestarts; restarts++ {
 		before := r.done
-		s := storer{restoring: r, meter: m, recorded: time.Now()}
+		s := storer{restoring: r, meter: m, recordAt: time.Now().Add(recordEvery)}
 		if err = s.run(ctx); !errors.Is(err, errNoPart) {
 			break
 		}
@@ -78,7 +80,7 @@ func (r *restoring) storeAll(ctx context.Context, keys int64) (err error) {
 type storer struct {
 	*restoring
 	meter    *meter
-	recorded time.Time
+	recordAt time.Time
 
 	time  int64 // of the following keys
 	batch []write
@@ -86,6 +88,7 @@ type storer struct {
 
 	flights []*flight // the oldest first
 	idle    []*client.Client
+	leaders leaders
 }
 
 // write is the command for an item.
@@ -115,6 +118,9 @@ func (s *storer) run(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := s.endTurn(ctx); err != nil {
+		return err
+	}
 	return s.flush(ctx)
 }
 
@@ -123,8 +129,10 @@ func (s *storer) add(ctx context.Context, item parts.Item, chunk, next int) (err
 	w := write{head: parts.Head{Last: true}, chunk: chunk, item: next}
 	switch item.Kind {
 	case parts.TimeItem:
-		s.time, err = item.Time()
-		return err
+		if s.time, err = item.Time(); err != nil {
+			return err
+		}
+		return s.endTurn(ctx)
 	case parts.ScriptItem:
 		w.command = []any{"SCRIPT", "LOAD", item.Body}
 	case parts.LibraryItem:
@@ -179,31 +187,13 @@ func (s *storer) flush(ctx context.Context) error {
 			return err
 		}
 	}
-	for until := time.Now().Add(s.cluster.patience); len(s.batch) > 0; {
-		n, err := s.send(ctx)
-		if n > 0 {
-			until = time.Now().Add(s.cluster.patience)
-		}
-		s.batch = s.batch[n:]
-		switch code := client.Code(err); {
-		case err == nil:
-			continue
-		case code == "NOPART":
-			err = errNoPart
-		case code == client.Superseded && time.Now().Before(until): // a stalled node has begun an attempt too late
-			s.cluster.close()
-			err = pause(ctx, retryPause)
-		case (code == "TRYAGAIN" || code == "UNCERTAIN") && s.keysMove(ctx): // other tablets may have taken their part
-			err = s.awaitMove(ctx)
-			until = time.Now().Add(s.cluster.patience)
-		case (code == "TRYAGAIN" || code == "UNCERTAIN" || code == "CLUSTERDOWN") && time.Now().Before(until):
-			err = pause(ctx, retryPause)
-		}
+	for len(s.batch) > 0 {
+		err := target.Retry(ctx, s.cluster.Patience, func() (bool, error) { return s.advance(ctx) })
 		if err != nil && ctx.Err() == nil {
 			return fmt.Errorf("store %s: %w", s.batch[0].describe(), err)
 		}
 		if err != nil {
-			return errInterrupted
+			return client.ErrInterrupted
 		}
 	}
 	s.note(ctx, s.bytes)
@@ -211,12 +201,33 @@ func (s *storer) flush(ctx context.Context) error {
 	return nil
 }
 
+// advance sends the batch, and removes its first commands as far as they succeed. It asks for another call after a failure that counts
+// against the patience.
+func (s *storer) advance(ctx context.Context) (again bool, err error) {
+	n, err := s.send(ctx)
+	s.batch = s.batch[n:]
+	switch kind := target.KindOf(err); {
+	case client.Code(err) == "NOPART":
+		return false, errNoPart
+	case kind == target.Superseded: // a stalled node has begun an attempt too late
+		s.cluster.Close()
+	case kind != target.Passing:
+		return false, err
+	case s.keysMove(ctx): // other tablets may have taken their part
+		return false, s.awaitMove(ctx)
+	}
+	if n > 0 {
+		return false, client.Pause(ctx, target.RetryPause)
+	}
+	return true, err
+}
+
 // note tells the user and the cluster of a pipeline that has succeeded.
 func (s *storer) note(ctx context.Context, bytes int) {
 	s.meter.note(s.done.Stored+s.done.Expired, bytes)
-	if time.Since(s.recorded) >= recordEvery {
-		s.recorded = time.Now()
+	if began := time.Now(); began.After(s.recordAt) {
 		_ = s.recordProgress(ctx, s.done) // a later one may succeed
+		s.recordAt = time.Now().Add(min(max(recordEvery, 10*time.Since(began)), 10*recordEvery))
 	}
 }
 
@@ -246,7 +257,7 @@ func pipeline(batch []write) (commands [][]any, writes []*write) {
 // send sends the batch, and returns how many of its first commands have succeeded. The error is that of the next one.
 func (s *storer) send(ctx context.Context) (n int, err error) {
 	commands, writes := pipeline(s.batch)
-	replies, err := s.cluster.exchange(ctx, commands)
+	replies, err := s.cluster.Exchange(ctx, commands)
 	for i, reply := range replies {
 		if refusal, refused := reply.(client.ReplyError); refused {
 			return n, refusal

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
@@ -16,6 +17,7 @@ import (
 	"github.com/quorddb/quord/internal/cli/bucket"
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/pattern"
+	"github.com/quorddb/quord/internal/cli/target"
 	"github.com/quorddb/quord/internal/redis/parts"
 )
 
@@ -59,16 +61,16 @@ var errLost = errors.New("no replica can give its content at the cut")
 // Take makes a backup of the cluster of a node. The cluster records the outcome, unless the backup has only some keys. If only that
 // fails, Take returns the backup and an error.
 func Take(ctx context.Context, node client.Login, to bucket.Bucket, o TakeOptions) (b *Backup, err error) {
-	c, err := connect(ctx, node)
+	c, err := target.Connect(ctx, node)
 	if err != nil {
 		return nil, err
 	}
-	defer c.close()
+	defer c.Close()
 	start := time.Now()
 	for cuts := 1; ; cuts++ {
 		t := &taking{TakeOptions: o, cluster: c, id: rand.Uint64() | 1, scripts: map[[sha256.Size]byte]bool{}}
 		b, err = t.run(ctx, to)
-		for o.Queue && behindAnother(err) && pause(ctx, queuePause) == nil {
+		for o.Queue && behindAnother(err) && client.Pause(ctx, queuePause) == nil {
 			t.id = rand.Uint64() | 1 // the nodes were told that the former one has ended
 			b, err = t.run(ctx, to)
 		}
@@ -84,11 +86,11 @@ func Take(ctx context.Context, node client.Login, to bucket.Bucket, o TakeOption
 	defer cancel()
 	outcome := admin.Backup{TimeMillis: start.UnixMilli(), Millis: time.Since(start).Milliseconds()}
 	if err != nil {
-		_ = c.record(ctx, "FAILED", outcome) // the first error tells more
+		_ = c.Record(ctx, "FAILED", outcome) // the first error tells more
 		return nil, err
 	}
 	outcome.Name, outcome.TimeMillis, outcome.Keys, outcome.Bytes = b.Name, b.Time.UnixMilli(), b.Keys, b.Size()
-	if err := c.record(ctx, "LATEST", outcome); err != nil {
+	if err := c.Record(ctx, "LATEST", outcome); err != nil {
 		return b, fmt.Errorf("the backup is complete, but `quord status` and LASTSAVE do not know it: %w", err)
 	}
 	return b, nil
@@ -104,7 +106,7 @@ func (t *taking) isDone(ctx context.Context, to bucket.Bucket) bool {
 		if name < nameOf(t.Since, "") {
 			break
 		}
-		if m, err := readManifest(ctx, to, name); err == nil && m.Cluster == t.cluster.id && m.Match == "" && m.Encrypted == (len(t.To) > 0) {
+		if m, err := readManifest(ctx, to, name); err == nil && m.Cluster == t.cluster.ID() && m.Match == "" && m.Encrypted == (len(t.To) > 0) {
 			return true
 		}
 	}
@@ -120,8 +122,11 @@ func behindAnother(err error) bool {
 // taking is the copy of one cut.
 type taking struct {
 	TakeOptions
-	cluster *cluster
+	cluster *target.Quord
 	id      uint64
+
+	turn    sync.Mutex
+	latest  *stream // has added the latest items
 	files   *writer
 	meter   *meter
 	scripts map[[sha256.Size]byte]bool // that the backup has; many tablets keep the same one
@@ -132,10 +137,10 @@ func (t *taking) run(ctx context.Context, to bucket.Bucket) (*Backup, error) {
 	defer func() {
 		ctx, cancel := afterwards(ctx)
 		defer cancel()
-		_, _ = t.cluster.do(ctx, "QUORD.BACKUP", "END", t.id) // otherwise it ends by its silence
+		_, _ = t.cluster.Do(ctx, "QUORD.BACKUP", "END", t.id) // otherwise it ends by its silence
 	}()
 	var status admin.Status
-	err := t.cluster.ask(ctx, &status, "QUORD.STATUS")
+	err := t.cluster.Ask(ctx, &status, "QUORD.STATUS")
 	if err != nil {
 		return nil, err
 	}
@@ -144,7 +149,7 @@ func (t *taking) run(ctx context.Context, to bucket.Bucket) (*Backup, error) {
 		return nil, unfinishedError(restore)
 	}
 	var cut admin.Cut
-	if err := t.cluster.ask(ctx, &cut, "QUORD.BACKUP", "CUT", t.id); err != nil {
+	if err := t.cluster.Ask(ctx, &cut, "QUORD.BACKUP", "CUT", t.id); err != nil {
 		return nil, err
 	}
 	stop := t.keepAlive(ctx)
@@ -159,9 +164,9 @@ func (t *taking) run(ctx context.Context, to bucket.Bucket) (*Backup, error) {
 		}
 		t.AtCut(cut.Cursor)
 	}
-	name := nameOf(now, t.cluster.id)
+	name := nameOf(now, t.cluster.ID())
 	b := &Backup{bucket: to, folder: name, Manifest: &Manifest{
-		Format: Format, Name: name, Version: t.Version, Cluster: t.cluster.id, Time: now, Encrypted: len(t.To) > 0, Tablets: cut.Tablets,
+		Format: Format, Name: name, Version: t.Version, Cluster: t.cluster.ID(), Time: now, Encrypted: len(t.To) > 0, Tablets: cut.Tablets,
 		Cursor: cut.Cursor, ClusterFormat: format.Number(status.Upgrade.Format),
 	}}
 	total, _ := b.data()
@@ -169,25 +174,24 @@ func (t *taking) run(ctx context.Context, to bucket.Bucket) (*Backup, error) {
 		b.Match, total = t.Match.String(), 0
 	}
 	t.files, t.meter = &writer{backup: b, to: t.To}, t.Progress.meter("copying", 0, total)
-	if b.Settings, err = t.cluster.settings(ctx); err == nil {
+	if b.Settings, err = askSettings(ctx, t.cluster); err == nil {
 		err = t.copySettings(ctx)
 	}
 	if err == nil {
-		err = pause(ctx, retryPause) // followers learn of the cut with the next heartbeat
+		err = client.Pause(ctx, target.RetryPause) // followers learn of the cut with the next heartbeat
 	}
-	for i := 0; i < len(b.Tablets) && err == nil; i++ {
-		err = t.copyTablet(ctx, b.Tablets[i])
-		b.Tablets[i].Nodes = nil
+	if err == nil {
+		err = t.copyTablets(ctx, b)
 	}
 	if err == nil {
 		err = t.files.finish(ctx)
 	}
 	if err == nil {
-		b.spares = t.cluster.reasonToSpare(ctx, restore)
+		b.spares = reasonToSpare(ctx, t.cluster, restore)
 		return b, nil
 	}
 	if ctx.Err() != nil {
-		err = errInterrupted
+		err = client.ErrInterrupted
 	}
 	_ = t.files.wait() // its file must not appear after the deletion
 	ctx, cancel := afterwards(ctx)
@@ -199,14 +203,14 @@ func (t *taking) run(ctx context.Context, to bucket.Bucket) (*Backup, error) {
 // keepAlive tells the nodes again and again that the backup runs, until stop is called.
 func (t *taking) keepAlive(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
-	c, ended := t.cluster.another(), make(chan struct{})
+	c, ended := t.cluster.Another(), make(chan struct{})
 	go func() {
 		defer close(ended)
-		defer c.close()
-		for pause(ctx, keepEvery) == nil {
+		defer c.Close()
+		for client.Pause(ctx, keepEvery) == nil {
 			limited, cancel := context.WithTimeout(ctx, keepEvery)
-			if _, err := c.do(limited, "QUORD.BACKUP", "KEEP", t.id); err != nil {
-				c.next() // the node may hang
+			if _, err := c.Do(limited, "QUORD.BACKUP", "KEEP", t.id); err != nil {
+				c.Next() // the node may hang
 			}
 			cancel()
 		}
@@ -219,17 +223,17 @@ func (t *taking) keepAlive(ctx context.Context) (stop func()) {
 
 // copySettings copies the keyspaces and the users.
 func (t *taking) copySettings(ctx context.Context) error {
-	items, err := t.cluster.policies(ctx)
+	items, err := Policies(ctx, t.cluster)
 	if err != nil {
 		return err
 	}
 	return t.addItems(ctx, items)
 }
 
-// policies returns the keyspaces and the users as encoded items.
-func (c *cluster) policies(ctx context.Context) (items []byte, err error) {
+// Policies returns the keyspaces and the users as encoded items.
+func Policies(ctx context.Context, c *target.Quord) (items []byte, err error) {
 	var all admin.Keyspaces
-	if err := c.ask(ctx, &all, "QUORD.KEYSPACE", "LIST"); err != nil {
+	if err := c.Ask(ctx, &all, "QUORD.KEYSPACE", "LIST"); err != nil {
 		return nil, err
 	}
 	for _, k := range all.Keyspaces {
@@ -239,7 +243,7 @@ func (c *cluster) policies(ctx context.Context) (items []byte, err error) {
 		}
 		items = parts.Item{Kind: parts.KeyspaceItem, Body: b}.Append(items)
 	}
-	reply, err := c.do(ctx, "QUORD.USERS", "DUMP")
+	reply, err := c.Do(ctx, "QUORD.USERS", "DUMP")
 	if users, _ := reply.(string); users != "" {
 		items = parts.Item{Kind: parts.UsersItem, Body: []byte(users)}.Append(items)
 	}
@@ -247,37 +251,37 @@ func (c *cluster) policies(ctx context.Context) (items []byte, err error) {
 }
 
 // copyTablet copies the snapshot of a tablet, and has it closed. It writes each page while the node reads the next one.
-func (t *taking) copyTablet(ctx context.Context, tablet admin.CutTablet) error {
-	t.files.time = tablet.TimeMillis
+func (t *taking) copyTablet(ctx context.Context, c *target.Quord, tablet admin.CutTablet) error {
+	s := &stream{taking: t, time: tablet.TimeMillis}
+	defer s.release()
 	added := make(chan error, 1)
 	added <- nil
 	for at := (parts.Cursor{}); at.Section != parts.End; {
-		items, next, err := t.readPage(ctx, &tablet, at)
+		items, next, err := t.readPage(ctx, c, &tablet, at)
 		if err = cmp.Or(<-added, err); err != nil {
 			return fmt.Errorf("tablet %d: %w", tablet.Slots[0], err)
 		}
 		at = next
-		go func() {
-			err := t.addItems(ctx, items)
-			t.meter.note(t.files.backup.Keys, len(items))
-			added <- err
-		}()
+		go func() { added <- s.add(ctx, items) }()
 	}
 	if err := <-added; err != nil {
 		return fmt.Errorf("tablet %d: %w", tablet.Slots[0], err)
 	}
-	_, err := t.cluster.do(ctx, "QUORD.BACKUP", "CLOSE", t.id, tablet.Slots[0])
+	if s.hasTurn || len(s.kept) > 0 {
+		return fmt.Errorf("tablet %d: the last part of a key is missing", tablet.Slots[0])
+	}
+	_, err := c.Do(ctx, "QUORD.BACKUP", "CLOSE", t.id, tablet.Slots[0])
 	return err
 }
 
 // readPage reads a page at the first of the tablet's nodes. If that fails, the node becomes the last one.
-func (t *taking) readPage(ctx context.Context, tablet *admin.CutTablet, at parts.Cursor) (items []byte, next parts.Cursor, err error) {
+func (t *taking) readPage(ctx context.Context, c *target.Quord, tablet *admin.CutTablet, at parts.Cursor) (items []byte, next parts.Cursor, err error) {
 	var problems string
 	for range maxRounds {
 		problems = ""
 		for range tablet.Nodes {
 			node := tablet.Nodes[0]
-			reply, err := t.cluster.do(ctx, "QUORD.BACKUP", "READ", t.id, tablet.Slots[0], tablet.Index, node, at.Append(nil), t.Match.Cover())
+			reply, err := c.Do(ctx, "QUORD.BACKUP", "READ", t.id, tablet.Slots[0], tablet.Index, node, at.Append(nil), t.Match.Cover())
 			var refusal client.ReplyError
 			switch {
 			case err == nil:
@@ -288,7 +292,7 @@ func (t *taking) readPage(ctx context.Context, tablet *admin.CutTablet, at parts
 			problems += fmt.Sprintf("\n  node %.8s: %s", node, refusal)
 			tablet.Nodes = append(tablet.Nodes[1:], node)
 		}
-		if err := pause(ctx, retryPause); err != nil {
+		if err := client.Pause(ctx, target.RetryPause); err != nil {
 			return nil, at, err
 		}
 	}
@@ -334,4 +338,12 @@ func (t *taking) addItems(ctx context.Context, items []byte) error {
 		}
 	}
 	return nil
+}
+
+// farewell bounds the work after a failure or an interruption.
+const farewell = 10 * time.Second
+
+// afterwards returns the context for the work that follows even if ctx has ended.
+func afterwards(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.WithoutCancel(ctx), farewell)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/cli/target"
 )
 
 // "latest" and "10 minutes ago" mean another moment in each run. So the name of a restore ends with a checksum of what the user has
@@ -38,13 +39,13 @@ func UnfinishedMoment(ctx context.Context, node client.Login, o RestoreOptions) 
 	if latest && o.Replace || o.Typed == "" {
 		return at, nil
 	}
-	c, err := connect(ctx, node)
+	c, err := target.Connect(ctx, node)
 	if err != nil {
 		return at, err
 	}
-	defer c.close()
+	defer c.Close()
 	var s admin.Status
-	if err := c.ask(ctx, &s, "QUORD.STATUS"); err != nil {
+	if err := c.Ask(ctx, &s, "QUORD.STATUS"); err != nil {
 		return at, err
 	}
 	begun := o.Only.among(s.Backups.Restore)
@@ -52,7 +53,7 @@ func UnfinishedMoment(ctx context.Context, node client.Login, o RestoreOptions) 
 		return at, nil
 	}
 	if latest {
-		if keys, err := c.countKeys(ctx); keys == 0 || err != nil {
+		if keys, err := CountKeys(ctx, c); keys == 0 || err != nil {
 			return at, err
 		}
 	}

@@ -8,15 +8,16 @@ import (
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/cli/target"
 )
 
 // A backup that a timer takes during a restore lacks keys. During a restore of all keys it is refused. During one of some keys it is
 // taken, because programs go on. But it must not take the place of the backup that is being restored.
 
-// unfinished returns the restore that the cluster has recorded, or nil.
-func (c *cluster) unfinished(ctx context.Context) (*admin.Restore, error) {
+// askUnfinished returns the restore that the cluster has recorded, or nil.
+func askUnfinished(ctx context.Context, c *target.Quord) (*admin.Restore, error) {
 	var s admin.Status
-	err := c.ask(ctx, &s, "QUORD.STATUS")
+	err := c.Ask(ctx, &s, "QUORD.STATUS")
 	return s.Backups.Restore, err
 }
 
@@ -25,9 +26,9 @@ func unfinishedError(r *admin.Restore) error {
 }
 
 // reasonToSpare returns why a backup that has just ended must delete no earlier one, or nil. r was unfinished at its beginning, or is nil.
-func (c *cluster) reasonToSpare(ctx context.Context, r *admin.Restore) (err error) {
+func reasonToSpare(ctx context.Context, c *target.Quord, r *admin.Restore) (err error) {
 	if r == nil {
-		r, err = c.unfinished(ctx)
+		r, err = askUnfinished(ctx, c)
 	}
 	switch {
 	case err != nil:
@@ -42,7 +43,7 @@ func (c *cluster) reasonToSpare(ctx context.Context, r *admin.Restore) (err erro
 func (r *restoring) checkChoice(unfinished *admin.Restore) error {
 	b := r.backup
 	isLatest := b.folder != "" && b.origin == ""
-	if !isLatest || b.Cluster != r.cluster.id {
+	if !isLatest || b.Cluster != r.cluster.ID() {
 		return nil
 	}
 	for u := unfinished; u != nil && !u.IsWhole(); u = u.Earlier {
@@ -108,23 +109,23 @@ func without(unfinished, ended *admin.Restore) *admin.Restore {
 
 // recordProgress records this restore as the latest unfinished one.
 func (r *restoring) recordProgress(ctx context.Context, done admin.Restore) error {
-	return r.cluster.changeUnfinished(ctx, func(unfinished *admin.Restore) (*admin.Restore, error) {
+	return changeUnfinished(ctx, r.cluster, func(unfinished *admin.Restore) (*admin.Restore, error) {
 		done.Earlier, _ = r.Only.others(unfinished)
 		return &done, r.Only.checkBeside(unfinished)
 	})
 }
 
 // recordEnd removes a restore from the unfinished ones.
-func (c *cluster) recordEnd(ctx context.Context, ended *admin.Restore) error {
-	return c.changeUnfinished(ctx, func(unfinished *admin.Restore) (*admin.Restore, error) { return without(unfinished, ended), nil })
+func recordEnd(ctx context.Context, c *target.Quord, ended *admin.Restore) error {
+	return changeUnfinished(ctx, c, func(unfinished *admin.Restore) (*admin.Restore, error) { return without(unfinished, ended), nil })
 }
 
 // changeUnfinished replaces the record of the unfinished restores by the result of change, unless that returns an error.
 //
 // Several restores may run at once. The read and the write belong to one attempt, and another restore writes the record only in an
 // attempt of its own. So if it comes between them, the cluster refuses the write, and both are repeated.
-func (c *cluster) changeUnfinished(ctx context.Context, change func(*admin.Restore) (*admin.Restore, error)) error {
-	return c.try(ctx, func(node *client.Client) error {
+func changeUnfinished(ctx context.Context, c *target.Quord, change func(*admin.Restore) (*admin.Restore, error)) error {
+	return c.Try(ctx, func(node *client.Client) error {
 		var s admin.Status
 		if err := node.Ask(ctx, &s, "QUORD.STATUS"); err != nil {
 			return err

@@ -20,8 +20,8 @@ import (
 	"github.com/quorddb/quord/internal/redis/search/catalog"
 )
 
-// target stands for a cluster into which the keys a1, a2, b1 and b2 of a backup are restored.
-type target struct {
+// fakeTarget stands for a cluster into which the keys a1, a2, b1 and b2 of a backup are restored.
+type fakeTarget struct {
 	t           *testing.T
 	addr, place string
 
@@ -36,10 +36,10 @@ type target struct {
 	uncertain  string // a change of the indexes that is executed, but gets an error
 }
 
-func newTarget(t *testing.T) *target {
+func newTarget(t *testing.T) *fakeTarget {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
-	c := &target{t: t, addr: l.Addr().String(), place: t.TempDir(), keys: map[string]bool{}, before: map[string]func(){}}
+	c := &fakeTarget{t: t, addr: l.Addr().String(), place: t.TempDir(), keys: map[string]bool{}, before: map[string]func(){}}
 	c.format, c.indexes = format.Attempts.Since, catalog.Empty
 	must(t, writeFiles(newBackup(bucket.Dir(c.place), 0, ownCluster), nil,
 		listPart("a1", 0, true, "x"), listPart("a2", 0, true, "x"), listPart("b1", 0, true, "x"), listPart("b2", 0, true, "x")))
@@ -53,13 +53,13 @@ func newTarget(t *testing.T) *target {
 	return c
 }
 
-// session is the state of a connection to a target.
+// session is the state of a connection to a fakeTarget.
 type session struct {
 	attempt  int
 	database string
 }
 
-func (c *target) serve(conn net.Conn) {
+func (c *fakeTarget) serve(conn net.Conn) {
 	defer conn.Close()
 	var s session
 	for commands := resp.NewReplyReader(conn, 1<<20); ; {
@@ -89,13 +89,13 @@ func (c *target) serve(conn net.Conn) {
 	}
 }
 
-func (c *target) locked(fn func()) {
+func (c *fakeTarget) locked(fn func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	fn()
 }
 
-func (c *target) answer(s *session, words []string) string {
+func (c *fakeTarget) answer(s *session, words []string) string {
 	switch words[0] {
 	case "QUORD.RING":
 		return mapReply(admin.Ring{Cluster: ownCluster})
@@ -162,7 +162,7 @@ func mapReply(v any) string {
 func keysOf(prefix string) Selection { return Selection{Match: pattern.NewSet(prefix + "*")} }
 
 // restore restores the keys with a prefix. It must fail exactly if there is a key to refuse.
-func (c *target) restore(prefix, refused string) {
+func (c *fakeTarget) restore(prefix, refused string) {
 	c.locked(func() { c.refused = refused })
 	defer c.locked(func() { c.refused = "" })
 	b, err := Open(c.t.Context(), bucket.Dir(c.place), nil, io.Discard)
@@ -176,9 +176,9 @@ func (c *target) restore(prefix, refused string) {
 
 // A repeated restore of some keys brings back those that were deleted after its first run, however many other keys there are.
 func TestARepeatedRestoreOfSomeKeysStoresThemAll(t *testing.T) {
-	for name, addOthers := range map[string]func(*target){
-		"a program":       func(c *target) { c.locked(func() { c.keys["b1"], c.keys["b2"] = true, true }) },
-		"another restore": func(c *target) { c.restore("b", "") },
+	for name, addOthers := range map[string]func(*fakeTarget){
+		"a program":       func(c *fakeTarget) { c.locked(func() { c.keys["b1"], c.keys["b2"] = true, true }) },
+		"another restore": func(c *fakeTarget) { c.restore("b", "") },
 	} {
 		c := newTarget(t)
 		c.restore("a", "a2")

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path"
@@ -10,13 +11,15 @@ import (
 
 // writer writes items to the files of a backup. It stores one chunk while the caller fills the next.
 type writer struct {
-	backup *Backup
-	to     Recipients
+	backup  *Backup
+	to      Recipients
+	further int // the chunks that may be stored beside that one
 
-	items  []byte
-	time   int64 // of the following keys
-	noted  int64 // the latest time in the chunk, or 0
-	stored chan storedChunk
+	items   []byte
+	time    int64              // of the following keys
+	noted   int64              // the latest time in the chunk, or 0
+	storing []chan storedChunk // the oldest first
+	err     error
 }
 
 // storedChunk is the outcome of storing a chunk.
@@ -28,11 +31,7 @@ type storedChunk struct {
 // add adds an item.
 func (w *writer) add(ctx context.Context, item parts.Item) error {
 	if item.Kind == parts.KeyItem {
-		k, err := item.Key()
-		if err != nil {
-			return err
-		}
-		h, err := parts.ParseHead(k.Part)
+		k, h, err := headOf(item)
 		if err != nil {
 			return err
 		}
@@ -54,6 +53,13 @@ func (w *writer) add(ctx context.Context, item parts.Item) error {
 	return w.flush(ctx)
 }
 
+func headOf(item parts.Item) (k parts.Key, h parts.Head, err error) {
+	if k, err = item.Key(); err == nil {
+		h, err = parts.ParseHead(k.Part)
+	}
+	return k, h, err
+}
+
 func (w *writer) append(item parts.Item) {
 	w.items = item.Append(w.items)
 	w.backup.Items++
@@ -61,11 +67,11 @@ func (w *writer) append(item parts.Item) {
 
 // flush begins to store the items so far as a chunk.
 func (w *writer) flush(ctx context.Context) error {
-	if err := w.wait(); err != nil || len(w.items) == 0 {
+	if err := w.waitUntil(w.further); err != nil || len(w.items) == 0 {
 		return err
 	}
-	items, name, stored := w.items, chunkFile(len(w.backup.Chunks)), make(chan storedChunk, 1)
-	w.items, w.noted, w.stored = make([]byte, 0, chunkSize+parts.Size), 0, stored
+	items, name, stored := w.items, chunkFile(len(w.backup.Chunks)+len(w.storing)), make(chan storedChunk, 1)
+	w.items, w.noted, w.storing = make([]byte, 0, chunkSize+parts.Size), 0, append(w.storing, stored)
 	go func() {
 		file, err := seal(items, w.to)
 		if err == nil {
@@ -76,14 +82,16 @@ func (w *writer) flush(ctx context.Context) error {
 	return nil
 }
 
-// wait waits until the latest chunk is durable.
-func (w *writer) wait() error {
-	if w.stored == nil {
-		return nil
+// wait waits until all chunks are durable, or have failed.
+func (w *writer) wait() error { return w.waitUntil(0) }
+
+// waitUntil waits until at most n chunks are being stored. It returns the first error of any chunk.
+func (w *writer) waitUntil(n int) error {
+	for ; len(w.storing) > n; w.storing = w.storing[1:] {
+		c := <-w.storing[0]
+		w.err, w.backup.Chunks = cmp.Or(w.err, c.err), append(w.backup.Chunks, c.Chunk)
 	}
-	c := <-w.stored
-	w.stored, w.backup.Chunks = nil, append(w.backup.Chunks, c.Chunk)
-	return c.err
+	return w.err
 }
 
 func (w *writer) put(ctx context.Context, name string, file []byte) error {
@@ -103,6 +111,9 @@ func (w *writer) finish(ctx context.Context) error {
 		return err
 	}
 	manifest, err := w.backup.encode()
+	if err == nil {
+		err = checkReadable(manifest, maxManifest)
+	}
 	if err != nil {
 		return err
 	}

@@ -13,8 +13,6 @@ import (
 	"sync"
 	"syscall"
 	"time"
-
-	"github.com/quorddb/quord/internal/base/role"
 )
 
 // The default timeouts.
@@ -132,53 +130,8 @@ func (c *Client) Ask(ctx context.Context, into any, command ...any) error {
 	return nil
 }
 
-// Superseded is the Code of a write whose attempt is not the latest one.
-const Superseded = "SUPERSEDED"
-
 // ReadOnly is the Code of a write to a standby, and of an attempt that the role of a cluster forbids.
 const ReadOnly = "READONLY"
-
-// MarkPresentRole marks the login with the role that its server has now. So a copy that stalls cannot go on after a later promotion. A
-// server that does not know the command gets the role 0, because it may be upgraded meanwhile. A standby returns its refusal.
-//
-// The address must be that of a server which takes the writes, not that of a Sentinel. After an error the caller must not write.
-func (l *Login) MarkPresentRole(ctx context.Context) error {
-	c := New(*l, ReplyTimeout)
-	defer c.Close()
-	replies, err := c.Exchange(ctx, [][]any{{"QUORD.FOLLOW"}})
-	if err != nil {
-		return err
-	}
-	refusal, refused := replies[0].(ReplyError)
-	if code := Code(refusal); refused && code != "ERR" && code != "NOPERM" {
-		return c.Explain(ctx, refusal)
-	}
-	present, _ := replies[0].(int64)
-	l.Marked, l.Role = true, role.Role(present)
-	return nil
-}
-
-// ErrNoAttempt is returned when a job of a standby gets no attempt. Its writes could then undo those of programs after the promotion.
-var ErrNoAttempt = errors.New("`quord standby` needs the right to QUORD.ATTEMPT")
-
-// BeginAttempt makes the cluster refuse the writes of a job's earlier attempts, which a stalled node may still send, and sets Attempt.
-// That is 0 if the server has no attempts, or the user lacks the right. A job of a standby then gets ErrNoAttempt.
-func (c *Client) BeginAttempt(ctx context.Context, job string) error {
-	replies, err := c.Exchange(ctx, [][]any{{"QUORD.ATTEMPT", "BEGIN", job}})
-	if err != nil {
-		return err
-	}
-	refusal, refused := replies[0].(ReplyError)
-	if code := Code(refusal); refused && code != "ERR" && code != "NOPERM" {
-		return c.Explain(ctx, refusal)
-	}
-	attempt, _ := replies[0].(int64)
-	if attempt == 0 && role.IsOfFollower(job) {
-		return fmt.Errorf("%w: the answer is %.200q", ErrNoAttempt, string(refusal))
-	}
-	c.Attempt = uint32(attempt)
-	return nil
-}
 
 // unanswered is the error for commands that were sent. The server may still execute them, even if the connection is closed: a proxy
 // closes that to a stalled node.
@@ -191,20 +144,10 @@ func MayBeLate(err error) bool {
 	return errors.As(err, new(unanswered)) && (errors.Is(err, ErrUnreachable) || errors.Is(err, ErrClosed))
 }
 
-// Unfenced converts the error of writes to Quord that belong to no attempt. If the node may still apply them, they could undo their
-// repetition, so the result then matches neither ErrUnreachable nor ErrClosed.
-func Unfenced(err error) error {
-	if !MayBeLate(err) {
-		return err
-	}
-	return fmt.Errorf("%v; the node may still apply these writes: restart it, if it runs, before you repeat the command. "+
-		"With format 3 and the right to QUORD.ATTEMPT, that is needed only for an import from a pipe", err)
-}
-
 // Explain converts an error to one that an operator understands.
 func (c *Client) Explain(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
-		return errors.New("interrupted")
+		return ErrInterrupted
 	}
 	var answer ReplyError
 	if errors.As(err, &answer) {
@@ -242,9 +185,9 @@ func (c *Client) Explain(ctx context.Context, err error) error {
 	case errors.As(err, &op) && op.Op == "dial" && c.Foreign && !errors.As(err, &dns):
 		return unreachable{fmt.Sprintf("cannot reach %s: %s", c.Addr, cause(op))}
 	case errors.As(err, &dns) && dns.IsNotFound:
-		return fmt.Errorf("cannot reach %s: no such host", c.Addr)
+		return unresolved(fmt.Sprintf("cannot reach %s: no such host", c.Addr))
 	case errors.As(err, &dns):
-		return fmt.Errorf("cannot reach %s: the name of its host is not resolved: %s", c.Addr, dns.Err)
+		return unresolved(fmt.Sprintf("cannot reach %s: the name of its host is not resolved: %s", c.Addr, dns.Err))
 	case errors.As(err, &op) && op.Op == "dial":
 		return unreachable{fmt.Sprintf("cannot reach %s: %s; is a node running there? `quord serve` starts one", c.Addr, cause(op))}
 	case errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, context.DeadlineExceeded):
@@ -281,6 +224,15 @@ type unreachable struct{ text string }
 
 func (e unreachable) Error() string        { return e.text }
 func (e unreachable) Is(target error) bool { return target == ErrUnreachable }
+
+// ErrUnresolved matches the errors for a host name without an address. The name may be mistyped, or be that of a container which has ended.
+var ErrUnresolved = errors.New("unresolved")
+
+// unresolved is an error with a fixed text that matches ErrUnresolved.
+type unresolved string
+
+func (e unresolved) Error() string        { return string(e) }
+func (e unresolved) Is(target error) bool { return target == ErrUnresolved }
 
 // ErrRefused matches errors with which a node has answered a command, other than those that ask for another try.
 var ErrRefused = errors.New("refused")

@@ -1,15 +1,12 @@
 package client
 
 import (
-	"io"
 	"net"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/quorddb/quord/internal/base/admin"
-	"github.com/quorddb/quord/internal/base/role"
-	"github.com/quorddb/quord/internal/redis/resp"
 )
 
 // The error distinguishes an unreachable name server from a mistyped host name.
@@ -44,29 +41,6 @@ func TestDecode(t *testing.T) {
 	for _, bad := range []any{"text", []any{}, map[any]any{int64(1): 2}, map[any]any{"slot": "seven"}} {
 		if err := decode(bad, &got); err == nil {
 			t.Errorf("%v is a lookup", bad)
-		}
-	}
-}
-
-// A copy without a mark would be refused by a promoted cluster, or could go on after a promotion.
-func TestALoginIsMarkedOrGetsAnError(t *testing.T) {
-	const fails = role.Role(-1)
-	for reply, want := range map[string]role.Role{
-		":4\r\n": 4, "-ERR unknown command 'QUORD.FOLLOW'\r\n": 0, "-NOPERM no\r\n": 0,
-		"": fails, "-TRYAGAIN the node starts\r\n": fails, "-LOADING wait\r\n": fails, "-READONLY a standby\r\n": fails,
-	} {
-		l := Login{Addr: "fake", Through: func() net.Conn {
-			near, far := net.Pipe()
-			go func() {
-				defer far.Close()
-				if _, err := resp.NewReplyReader(far, 100).Read(); err == nil {
-					_, _ = io.WriteString(far, reply) // the client reports an error
-				}
-			}()
-			return near
-		}}
-		if err := l.MarkPresentRole(t.Context()); (err != nil) != (want == fails) || l.Marked != (err == nil) || l.Role != max(want, 0) {
-			t.Errorf("after %q: %v, marked %t with the role %d", reply, err, l.Marked, l.Role)
 		}
 	}
 }

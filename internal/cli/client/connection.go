@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorddb/quord/internal/base/role"
+	"github.com/quorddb/quord/internal/cli/keycopy"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -25,12 +25,8 @@ type Login struct {
 	Protocol       int         // 2 or 3
 	TLS            *tls.Config // nil without TLS
 
-	// Attempt is the one that the writes belong to, or 0. See Client.BeginAttempt.
-	Attempt uint32
-	// Marked marks the connections of an import or a restore. A cluster refuses their writes and attempts unless it has Role. That is 0 for
-	// `restore --follow` and `import --follow`, which no former standby takes.
-	Marked bool
-	Role   role.Role
+	// Greetings follow the login on each connection.
+	Greetings []Greeting
 
 	// Master is the name of a master, and SentinelPassword the server's own password, if the server is a Sentinel.
 	Master, SentinelPassword string
@@ -40,6 +36,14 @@ type Login struct {
 	Through func() net.Conn
 
 	firstTLS *tls.Config // TLS of the first server, after At
+}
+
+// Greeting is a command that prepares a connection.
+type Greeting struct {
+	// Command has the words, with spaces between them.
+	Command string
+	// FailsBy is the only code of an error reply that ends the connection. If it is empty, each one does.
+	FailsBy string
 }
 
 // maxReply bounds the size of a reply. A value of Redis has at most 512 MiB.
@@ -52,9 +56,7 @@ type Connection struct {
 }
 
 // ReplyError is an error with which a server has answered a command.
-type ReplyError string
-
-func (e ReplyError) Error() string { return string(e) }
+type ReplyError = keycopy.ReplyError
 
 // Code returns the first word of the server's error that err wraps, such as "BUSY". It returns "" for other errors.
 func Code(err error) string {
@@ -62,8 +64,7 @@ func Code(err error) string {
 	if !errors.As(err, &answer) {
 		return ""
 	}
-	code, _, _ := strings.Cut(string(answer), " ")
-	return code
+	return answer.Code()
 }
 
 // Dial connects to the server, with TLS if the login has it.
@@ -130,12 +131,9 @@ func (c *Connection) logIn(l *Login) error {
 	if l.Database != 0 {
 		commands = append(commands, []any{"SELECT", l.Database})
 	}
-	mayFail := -1
-	if l.Marked {
-		mayFail, commands = len(commands), append(commands, []any{"QUORD.FOLLOW", int64(l.Role)})
-	}
-	if l.Attempt != 0 {
-		commands = append(commands, []any{"QUORD.ATTEMPT", "JOIN", l.Attempt})
+	failsBy := make([]string, len(commands))
+	for _, g := range l.Greetings {
+		commands, failsBy = append(commands, keycopy.Command(strings.Fields(g.Command))), append(failsBy, g.FailsBy)
 	}
 	within := DialTimeout
 	if l.Protocol == 2 {
@@ -144,7 +142,7 @@ func (c *Connection) logIn(l *Login) error {
 	replies, err := c.Exchange(commands, within)
 	for i, reply := range replies {
 		refusal, refused := reply.(ReplyError)
-		if i == mayFail && Code(refusal) != ReadOnly { // a Redis does not know the command, nor does a node of an earlier release
+		if failsBy[i] != "" && refusal.Code() != failsBy[i] {
 			continue
 		}
 		if refused && err == nil {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/cli/client"
 )
 
 // place names the masters that have the keys of a slot.
@@ -114,7 +115,7 @@ func (d *Deployment) discoverCluster(ctx context.Context) (*view, error) {
 		if !errors.Is(err, ErrIncomplete) || attempt == maxRedirects {
 			return v, err
 		}
-		if err := sleep(ctx, time.Duration(attempt)*redirectPause); err != nil {
+		if err := client.Pause(ctx, time.Duration(attempt)*redirectPause); err != nil {
 			return nil, err
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/quorddb/quord/internal/cli/client"
@@ -16,8 +17,6 @@ var (
 	ErrChanged = errors.New("the servers have changed")
 	// ErrIncomplete is wrapped by the error if some keys are out of reach at present.
 	ErrIncomplete = errors.New("keys would be missing")
-
-	errInterrupted = errors.New("interrupted")
 )
 
 // Deployment is the set of servers behind an address.
@@ -26,13 +25,13 @@ type Deployment struct {
 	// is sent again, so only a caller that does not write may set it, before the first command.
 	Waits io.Writer
 
-	login    client.Login
-	servers  map[string]*Server // by address
-	view     *view              // nil until the servers are found, and after an error
-	seeds    []string           // addresses of the nodes of a Redis Cluster, of which any can name the masters
-	cursors  map[string]*Server // the server that has returned the cursor of a collection, by its key
-	attempt  uint32             // see BeginAttempt
-	unfenced bool
+	login   client.Login
+	servers map[string]*Server // by address
+	view    *view              // nil until the servers are found, and after an error
+	seeds   []string           // addresses of the nodes of a Redis Cluster, of which any can name the masters
+	cursors map[string]*Server // the server that has returned the cursor of a collection, by its key
+
+	greetings []client.Greeting // of the masters
 }
 
 // Master is a server that holds keys.
@@ -59,7 +58,7 @@ type view struct {
 // New returns the deployment behind an address. It does not connect yet.
 func New(l client.Login) *Deployment {
 	l.Database = 0 // each command names its database
-	return &Deployment{login: l, servers: map[string]*Server{}, cursors: map[string]*Server{}}
+	return &Deployment{login: l, greetings: l.Greetings, servers: map[string]*Server{}, cursors: map[string]*Server{}}
 }
 
 // Name returns the address as the user has given it, and the name of a Sentinel's master.
@@ -89,47 +88,9 @@ func (d *Deployment) Refresh(ctx context.Context) ([]Master, error) {
 	return d.Masters(ctx)
 }
 
-// MarkPresentRole marks all further connections with the role of the master, as client.Login.MarkPresentRole does. An earlier mark stays.
-func (d *Deployment) MarkPresentRole(ctx context.Context) error {
-	if d.login.Marked {
-		return nil
-	}
-	masters, err := d.Refresh(ctx)
-	if err != nil {
-		return err
-	}
-	master := masters[0].Login
-	if err := master.MarkPresentRole(ctx); err != nil {
-		return err
-	}
-	d.login.Marked, d.login.Role = true, master.Role
-	d.join(masters)
-	return nil
-}
-
-// BeginAttempt supersedes the earlier writes of a job, as client.Client.BeginAttempt does. It has no effect unless the server is Quord.
-// Work without the name of a job gets no attempt.
-func (d *Deployment) BeginAttempt(ctx context.Context, job string) error {
-	d.attempt, d.unfenced = 0, false
-	masters, err := d.Refresh(ctx)
-	if err != nil {
-		return err
-	}
-	if !d.Sharded() && job != "" {
-		c := masters[0].client(0)
-		err = c.BeginAttempt(ctx, job)
-		d.attempt = c.Attempt
-		d.join(masters)
-	}
-	if err == nil && d.attempt == 0 {
-		d.unfenced, err = masters[0].isQuord(ctx)
-	}
-	return err
-}
-
-// isQuord reports whether a server is Quord. If the user may not run INFO, it sends a command of all releases without its argument.
+// IsQuord reports whether a server is Quord. If the user may not run INFO, it sends a command of all releases without its argument.
 // Other servers do not know that, and say so before they look at arguments or rights.
-func (m *Master) isQuord(ctx context.Context) (bool, error) {
+func (m *Master) IsQuord(ctx context.Context) (bool, error) {
 	if m.Version != "" {
 		return m.quord, nil
 	}
@@ -141,20 +102,24 @@ func (m *Master) isQuord(ctx context.Context) (bool, error) {
 	return client.Code(refusal) == "NOPERM" || strings.Contains(string(refusal), "wrong number of arguments"), nil
 }
 
-// Attempt returns the attempt of BeginAttempt, or 0.
-func (d *Deployment) Attempt() uint32 { return d.attempt }
-
-// Unfenced reports whether BeginAttempt has found Quord, and has got no attempt.
-func (d *Deployment) Unfenced() bool { return d.unfenced }
-
-// join makes all further connections to masters join the attempt, and gives them the mark. A Sentinel knows neither.
-func (d *Deployment) join(masters []Master) {
-	for _, m := range masters {
-		if m.Attempt != d.attempt || m.Marked != d.login.Marked {
+// GreetMasters sets the greetings of all further commands to masters. Other servers keep those of the login, because a Sentinel knows none.
+func (d *Deployment) GreetMasters(greetings []client.Greeting) {
+	d.greetings = greetings
+	if d.view == nil {
+		return
+	}
+	for _, m := range d.view.masters {
+		if !slices.Equal(m.Greetings, greetings) {
 			m.close()
-			m.Attempt, m.Marked, m.Role = d.attempt, d.login.Marked, d.login.Role
+			m.Greetings = greetings
 		}
 	}
+}
+
+// MoveTo replaces the address by another one of the same deployment.
+func (d *Deployment) MoveTo(addr string) {
+	d.Close()
+	d.login, d.view = d.login.At(addr), nil
 }
 
 // Sharded reports whether the servers that were last found are a Redis Cluster. The keys of one command must then lie
@@ -204,7 +169,7 @@ func (d *Deployment) Problem(ctx context.Context, reply any) error {
 func (d *Deployment) current(ctx context.Context) (v *view, err error) {
 	if d.view == nil {
 		if d.view, err = d.discover(ctx); err == nil {
-			d.join(d.view.masters)
+			d.GreetMasters(d.greetings)
 		}
 	}
 	return d.view, err

@@ -17,7 +17,7 @@ func (d *Deployment) Evictors(ctx context.Context, m Master) []*Server {
 		return all
 	}
 	login := m.Login
-	login.Protocol, login.Attempt = 3, 0 // the replies are maps
+	login.Protocol, login.Greetings = 3, d.login.Greetings // the replies are maps
 	c := client.New(login, client.ReplyTimeout)
 	defer c.Close()
 	var list admin.Keyspaces

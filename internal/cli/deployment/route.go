@@ -62,7 +62,7 @@ func (d *Deployment) route(ctx context.Context, database int, commands [][]any) 
 		if attempt == maxRedirects {
 			return nil, fmt.Errorf("%w: key %q is redirected again and again", ErrChanged, left[0].key)
 		}
-		if err := sleep(ctx, time.Duration(max(attempt-1, 0))*redirectPause); err != nil {
+		if err := client.Pause(ctx, time.Duration(max(attempt-1, 0))*redirectPause); err != nil {
 			return nil, err
 		}
 		v, err := d.current(ctx)

@@ -82,7 +82,7 @@ func (s *Server) ask(ctx context.Context, database int, commands [][]any) ([]any
 		case waited == 0:
 			fmt.Fprintf(s.waits, "waiting for %s: %v\n", s.Addr, reason)
 		}
-		if err := sleep(ctx, askAgain); err != nil {
+		if err := client.Pause(ctx, askAgain); err != nil {
 			return nil, err
 		}
 	}
@@ -105,13 +105,4 @@ func (s *Server) close() {
 		c.Close()
 	}
 	clear(s.clients)
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return errInterrupted
-	case <-time.After(d):
-		return nil
-	}
 }

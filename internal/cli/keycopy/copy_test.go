@@ -18,7 +18,7 @@ func (s script) ask(_ context.Context, commands [][]any) (replies []any, err err
 		text := strings.TrimSuffix(fmt.Sprintln(c...), "\n")
 		answers := s[text]
 		if len(answers) == 0 {
-			replies = append(replies, errors.New("ERR unknown command "+text))
+			replies = append(replies, ReplyError("ERR unknown command "+text))
 			continue
 		}
 		if replies = append(replies, answers[0]); len(answers) > 1 {
@@ -31,7 +31,7 @@ func (s script) ask(_ context.Context, commands [][]any) (replies []any, err err
 // A key that gets another type while it is read is read again, and one that is deleted meanwhile is left out. A server without
 // MEMORY USAGE or HPEXPIRETIME can be read.
 func TestKeysChangeWhileTheyAreRead(t *testing.T) {
-	wrong := errors.New("WRONGTYPE Operation against a key holding the wrong kind of value")
+	wrong := ReplyError("WRONGTYPE Operation against a key holding the wrong kind of value")
 	s := script{
 		"SCAN 0 COUNT 1000": {[]any{"7", []any{"a", "b", "c", "e"}}},
 		"SCAN 7 COUNT 1000": {[]any{"0", []any{"d"}}},
@@ -59,7 +59,7 @@ func TestKeysChangeWhileTheyAreRead(t *testing.T) {
 // An error that concerns the server and not the key ends a copy, which can then begin again. Otherwise a hash would lose the expiries of
 // its fields, or a key would keep elements that the source has deleted.
 func TestTemporaryErrorsEndACopy(t *testing.T) {
-	again := errors.New("TRYAGAIN the tablet moves")
+	again := ReplyError("TRYAGAIN the tablet moves")
 	list := func() script {
 		return script{"TYPE l": {"list"}, "PTTL l": {int64(-1)}, "LRANGE l 0 999": {[]any{"a"}}, "LLEN l": {int64(2)}}
 	}
@@ -80,7 +80,7 @@ func TestTemporaryErrorsEndACopy(t *testing.T) {
 		}
 	}
 	s := list()
-	failure := errors.New("ERR the proxy has lost its server")
+	failure := ReplyError("ERR the proxy has lost its server")
 	s["TYPE l"] = []any{failure}
 	if err := (&Reader{Ask: s.ask}).readAll(t.Context(), []string{"l"}, func(*Key) error { return nil }); !errors.Is(err, failure) {
 		t.Errorf("a proxy fails: %v", err)
@@ -179,7 +179,7 @@ func TestNoFieldLosesItsExpiry(t *testing.T) {
 	if got, err := read([]any{int64(-1), int64(-2), int64(7)}); got != "[a 1 c 3] map[c:7]" || err != nil {
 		t.Errorf("%s, %v", got, err)
 	}
-	if got, err := read(errors.New("ERR the request is too large")); err == nil {
+	if got, err := read(ReplyError("ERR the request is too large")); err == nil {
 		t.Errorf("after an error, the hash is %s", got)
 	}
 }
@@ -189,7 +189,7 @@ func TestExpiriesAreAbsolute(t *testing.T) {
 	for want, s := range map[int64]script{
 		now + 77:   {"PEXPIRETIME k": {int64(now + 77)}},
 		now + 1500: {"PTTL k": {int64(1500)}},
-		now + 9:    {"PEXPIRETIME k": {errors.New("NOPERM no")}, "PTTL k": {int64(9)}},
+		now + 9:    {"PEXPIRETIME k": {ReplyError("NOPERM no")}, "PTTL k": {int64(9)}},
 	} {
 		s["TYPE k"], s["GET k"] = []any{"string"}, []any{"v"}
 		r := Reader{Ask: s.ask, Now: func() int64 { return now }}
@@ -277,7 +277,7 @@ func TestOtherKeysAreStoredAfterARefusedOne(t *testing.T) {
 				text := fmt.Sprint(c...)
 				sent = append(sent, strings.TrimSpace(fmt.Sprintln(c...)))
 				if strings.Contains(text, "huge") {
-					replies = append(replies, errors.New("ERR an argument is over the limit"))
+					replies = append(replies, ReplyError("ERR an argument is over the limit"))
 				} else {
 					replies = append(replies, "OK")
 				}
@@ -317,7 +317,7 @@ func TestOtherKeysAreStoredAfterARefusedOne(t *testing.T) {
 // forget it.
 func TestARefusedNameIsForgotten(t *testing.T) {
 	from := script{"EXISTS kept": {int64(1)}, "EXISTS old": {int64(0)}, "EXISTS expired": {int64(0)}, "EXISTS long": {int64(0)}}
-	to := script{"EXISTS old": {int64(1)}, "EXISTS expired": {int64(0)}, "EXISTS long": {errors.New("ERR a key of 4 bytes is over the limit")}}
+	to := script{"EXISTS old": {int64(1)}, "EXISTS expired": {int64(0)}, "EXISTS long": {ReplyError("ERR a key of 4 bytes is over the limit")}}
 	var sent []string
 	write := func(_ context.Context, commands [][]any) ([]any, error) {
 		for _, c := range commands {
@@ -339,8 +339,8 @@ func TestARefusedNameIsForgotten(t *testing.T) {
 // A value that a server refuses ends the copy with the name of the key, also if the refusal is the result of a transaction.
 func TestARefusedKeyIsNamed(t *testing.T) {
 	for name, s := range map[string]script{
-		"queued": {"MULTI": {"OK"}, "DEL k": {"QUEUED"}, "SADD k a": {errors.New("OOM")}, "EXEC": {errors.New("EXECABORT")}},
-		"exec":   {"MULTI": {"OK"}, "DEL k": {"QUEUED"}, "SADD k a": {"QUEUED"}, "EXEC": {[]any{int64(0), errors.New("OOM")}}},
+		"queued": {"MULTI": {"OK"}, "DEL k": {"QUEUED"}, "SADD k a": {ReplyError("OOM")}, "EXEC": {ReplyError("EXECABORT")}},
+		"exec":   {"MULTI": {"OK"}, "DEL k": {"QUEUED"}, "SADD k a": {"QUEUED"}, "EXEC": {[]any{int64(0), ReplyError("OOM")}}},
 	} {
 		w := Writer{Ask: func(ctx context.Context, _ int, commands [][]any) ([]any, error) { return s.ask(ctx, commands) }}
 		err := errors.Join(w.Write(t.Context(), &Key{Name: "k", Type: Set, Elements: []string{"a"}}), w.Flush(t.Context()))

@@ -1,9 +1,6 @@
 package keycopy
 
-import (
-	"context"
-	"strings"
-)
+import "context"
 
 // Expiries are Unix times, so that neither the duration of a copy nor the age of a file extends the life of a key.
 
@@ -57,7 +54,7 @@ func (r *Reader) askRelative(ctx context.Context, commands [][]any) ([]any, erro
 
 // isUnavailable reports whether an error may mean that the server lacks a command, or that the user may not call it.
 func isUnavailable(err error) bool {
-	return isRefusal(err) || err != nil && strings.HasPrefix(err.Error(), "NOPERM")
+	return isRefusal(err) || codeOf(err) == "NOPERM"
 }
 
 // setExpiry sets the expiry from the reply to PEXPIRETIME. If the key is gone by now, its parts keep their expiry, so

@@ -2,7 +2,6 @@ package keycopy
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -12,7 +11,7 @@ import (
 
 // A source that cannot list its indexes still has them. To take it for one without would drop them at the target.
 func TestReadIndexes(t *testing.T) {
-	unknown, format := errors.New("ERR unknown command 'X'"), errors.New("ERR 'ft._list' needs format 4, and the cluster uses format 3")
+	unknown, format := ReplyError("ERR unknown command 'X'"), ReplyError("ERR 'ft._list' needs format 4, and the cluster uses format 3")
 	for _, c := range []struct {
 		replies []any
 		want    string // whether they are defined, their names, LacksSearch and NeedsFormat
@@ -22,8 +21,8 @@ func TestReadIndexes(t *testing.T) {
 		{[]any{unknown, []any{"a", "b"}}, "false [a b] false false"},
 		{[]any{unknown, unknown}, "false [] true false"},
 		{[]any{format, format}, "false [] false true"},
-		{[]any{errors.New("TRYAGAIN no leader"), []any{}}, "TRYAGAIN"},
-		{[]any{errors.New(beyondLimit), []any{}}, beyondLimit},
+		{[]any{ReplyError("TRYAGAIN no leader"), []any{}}, "TRYAGAIN"},
+		{[]any{ReplyError(beyondLimit), []any{}}, beyondLimit},
 		{[]any{[]any{[]any{"FLUSHALL"}}, []any{}}, "syntax error"},
 	} {
 		x, err := ReadIndexes(t.Context(), func(context.Context, [][]any) ([]any, error) { return c.replies, nil })

@@ -62,6 +62,6 @@ func (t Type) isOfModule() bool { return len(t) == 9 && rdb.ModuleKind(string(t)
 // IsPayload reports whether the only element of the key is a payload of DUMP.
 func (k *Key) IsPayload() bool { return k.Type.hasBuild() && k.Build == nil || k.Type.isOther() }
 
-// Ask sends commands in one pipeline, on one connection, and returns their replies as in RESP2: string, int64, nil, []any, or an
-// error for an error reply.
+// Ask sends commands in one pipeline, on one connection, and returns their replies as in RESP2: string, int64, nil, []any, or a
+// ReplyError.
 type Ask func(ctx context.Context, commands [][]any) ([]any, error)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/quorddb/quord/internal/redis/rdb"
 )
@@ -286,7 +285,7 @@ func (r *Reader) lookUp(ctx context.Context, k *Key) ([]any, error) {
 	return values, nil
 }
 
-func isReadOnly(err error) bool { return err != nil && strings.HasPrefix(err.Error(), "READONLY ") }
+func isReadOnly(err error) bool { return codeOf(err) == "READONLY" }
 
 // lookUpFields returns the values of the fields of a hash. pairs has the fields, each with the value that it is expected to have.
 func (r *Reader) lookUpFields(ctx context.Context, name string, pairs []string) (values []any, err error) {
@@ -321,4 +320,4 @@ func (r *Reader) lookUpFields(ctx context.Context, name string, pairs []string) 
 	return values, nil
 }
 
-func isWrongType(err error) bool { return strings.HasPrefix(err.Error(), "WRONGTYPE") }
+func isWrongType(err error) bool { return codeOf(err) == "WRONGTYPE" }

@@ -2,7 +2,6 @@ package keycopy
 
 import (
 	"context"
-	"errors"
 	"testing"
 )
 
@@ -13,7 +12,7 @@ func TestARefusedListIsNoEmptyOne(t *testing.T) {
 		"ERR the command has no effect, because it would need more than 51 MiB of memory": true,
 		"NOPERM this user has no permissions to run the 'function|list' command":          true,
 	} {
-		all, err := ReadLibraries(t.Context(), func(context.Context, [][]any) ([]any, error) { return []any{errors.New(reply)}, nil })
+		all, err := ReadLibraries(t.Context(), func(context.Context, [][]any) ([]any, error) { return []any{ReplyError(reply)}, nil })
 		if len(all) > 0 || (err != nil) != fails {
 			t.Errorf("%s: %v, %v", reply, all, err)
 		}

@@ -1,14 +1,13 @@
 package keycopy
 
 import (
-	"errors"
 	"fmt"
 	"testing"
 )
 
 // A member that should expire lives for ever in the copy, and a protected key can be evicted there. The user must learn of both.
 func TestNoPropertyIsDroppedInSilence(t *testing.T) {
-	eternal, denied := int64(-1), errors.New("NOPERM no permissions")
+	eternal, denied := int64(-1), ReplyError("NOPERM no permissions")
 	for _, c := range []struct {
 		name    string
 		answers script
@@ -16,7 +15,7 @@ func TestNoPropertyIsDroppedInSilence(t *testing.T) {
 	}{
 		{"an older server", script{}, "[a b] [c] [1]"},
 		{"Redis 8.12", script{
-			"BLESS GET s": {errors.New("ERR no such key")}, "BLESS GET k": {[]any{"NO-EVICT"}},
+			"BLESS GET s": {ReplyError("ERR no such key")}, "BLESS GET k": {[]any{"NO-EVICT"}},
 			"SPEXPIRETIME s MEMBERS 1 m":   {[]any{int64(-2)}},
 			"SPEXPIRETIME s MEMBERS 2 a b": {[]any{eternal, int64(-2)}},
 			"SPEXPIRETIME s MEMBERS 1 c":   {[]any{int64(7)}},
@@ -46,7 +45,7 @@ func TestNoPropertyIsDroppedInSilence(t *testing.T) {
 
 // A key that is replaced between its elements and their expiries exists all the time, so the copy must have it.
 func TestAReplacedKeyIsReadAgain(t *testing.T) {
-	eternal, gone, wrong := []any{int64(-1)}, []any{int64(-2)}, errors.New("WRONGTYPE Operation against a key holding the wrong kind of value")
+	eternal, gone, wrong := []any{int64(-1)}, []any{int64(-2)}, ReplyError("WRONGTYPE Operation against a key holding the wrong kind of value")
 	page := func(elements ...any) any { return []any{"0", elements} }
 	for want, answers := range map[string]script{
 		"[new]": {

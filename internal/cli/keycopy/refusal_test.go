@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-var errTooLong = errors.New("ERR the reply would take more than 53477376 bytes; ask for fewer elements at a time")
+var errTooLong = ReplyError("ERR the reply would take more than 53477376 bytes; ask for fewer elements at a time")
 
 // A list of the longest values is read although the server returns only one of them at a time.
 func TestAListOfTheLongestValuesIsRead(t *testing.T) {
@@ -73,7 +73,7 @@ func TestLargerValuesAreCompared(t *testing.T) {
 // MEMORY USAGE estimates the size of a stream from a few entries. If the payload of DUMP shows that the stream is large, it is copied
 // in parts, because the target may refuse the payload. The source may refuse DUMP, too.
 func TestAnUnderestimatedStreamIsReadInParts(t *testing.T) {
-	for _, payload := range []any{strings.Repeat("x", batchBytes+1), errors.New("ERR the value takes more than 53477376 bytes")} {
+	for _, payload := range []any{strings.Repeat("x", batchBytes+1), ReplyError("ERR the value takes more than 53477376 bytes")} {
 		s := script{
 			"TYPE s": {"stream"}, "PTTL s": {int64(-1)}, "MEMORY USAGE s": {int64(100)}, "DUMP s": {payload}, "XLEN s": {int64(1)},
 			"XRANGE s - + COUNT 1": {[]any{[]any{"1-1", []any{"f", "v"}}}}, "XRANGE s 1-2 + COUNT 1": {[]any{}},
@@ -98,7 +98,7 @@ func TestCopiedNamesWithoutPERSIST(t *testing.T) {
 			replies := make([]any, len(commands))
 			for i, command := range commands {
 				if sent = append(sent, command[0]); command[0] == "PERSIST" {
-					replies[i] = errors.New(refusal)
+					replies[i] = ReplyError(refusal)
 				}
 			}
 			return replies, nil

@@ -3,7 +3,25 @@ package keycopy
 import (
 	"errors"
 	"fmt"
+	"strings"
 )
+
+// ReplyError is an error with which a server has answered a command.
+type ReplyError string
+
+func (e ReplyError) Error() string { return string(e) }
+
+// Code returns the first word, such as "BUSY".
+func (e ReplyError) Code() string {
+	code, _, _ := strings.Cut(string(e), " ")
+	return code
+}
+
+// codeOf returns the code of an error reply. It returns "" for other errors, also for one that wraps a reply.
+func codeOf(err error) string {
+	reply, _ := err.(ReplyError)
+	return reply.Code()
+}
 
 var errUnexpected = errors.New("unexpected")
 

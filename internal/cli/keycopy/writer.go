@@ -190,7 +190,7 @@ func (w *Writer) refuse(ctx context.Context, name string, reason error) error {
 
 // isRefusal reports whether a server refuses a command because of its arguments, such as a value that is too large. Other codes, such
 // as OOM and TRYAGAIN, tell of the server's state, so that other keys may fail, too.
-func isRefusal(err error) bool { return err != nil && strings.HasPrefix(err.Error(), "ERR ") }
+func isRefusal(err error) bool { return codeOf(err) == "ERR" }
 
 // problem returns the error in a reply, or in a reply to EXEC.
 func problem(reply any) error {

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/deployment"
 	"github.com/quorddb/quord/internal/cli/keycopy"
+	"github.com/quorddb/quord/internal/cli/target"
 )
 
 // notifySetting makes a server publish the changes of its keys. A restart resets it.
@@ -40,7 +40,7 @@ var silentCommands = []string{"flushall", "flushdb", "swapdb", "debug", "replica
 // them, or is a replica, whose master may replace all keys.
 func silentCalls(ctx context.Context, s *deployment.Server) (string, error) {
 	counts, err := s.Info(ctx, "commandstats")
-	if client.Code(err) != "" && !isTemporary(err) || err == nil && len(counts) == 0 {
+	if target.KindOf(err) == target.Refused || err == nil && len(counts) == 0 {
 		return "", nil
 	}
 	if err != nil {
@@ -129,7 +129,7 @@ func (f *feed) enable(ctx context.Context, s *deployment.Server) (bool, error) {
 	}
 	f.before[s] = value // the command may be applied although it fails
 	_, err = s.Do(ctx, "CONFIG", "SET", notifySetting, value+"EA")
-	if client.Code(err) != "" && !isTemporary(err) {
+	if target.KindOf(err) == target.Refused {
 		delete(f.before, s)
 		return false, nil
 	}

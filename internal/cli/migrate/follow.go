@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/quorddb/quord/internal/cli/target"
 )
 
 const (
@@ -98,7 +100,7 @@ func (f *follower) complete(ctx context.Context) (bool, error) {
 // renew copies the keys that have changed, or all keys that differ if it does not know or an error has interrupted it.
 func (f *follower) renew(ctx context.Context) error {
 	done, err := f.renewKnown(ctx)
-	if isTemporary(err) {
+	if target.MayPass(err) {
 		err = f.pause(ctx, err)
 	}
 	if done || err != nil {

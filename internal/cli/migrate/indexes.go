@@ -10,6 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/cli/deployment"
 	"github.com/quorddb/quord/internal/cli/keycopy"
 	"github.com/quorddb/quord/internal/cli/scratch"
+	"github.com/quorddb/quord/internal/cli/target"
 	"github.com/quorddb/quord/internal/redis/search/catalog"
 )
 
@@ -61,7 +62,7 @@ func (s *Source) indexes(ctx context.Context, p *Progress) (defined *catalog.Cat
 
 func readIndexes(ctx context.Context, m deployment.Master, database int) (keycopy.Indexes, error) {
 	x, err := keycopy.ReadIndexes(ctx, m.In(database))
-	if err == nil && isTemporary(x.Unlisted) {
+	if err == nil && target.MayPass(x.Unlisted) {
 		err = x.Unlisted
 	}
 	if err != nil {

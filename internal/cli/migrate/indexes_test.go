@@ -11,9 +11,9 @@ import (
 	"testing"
 
 	"github.com/quorddb/quord/internal/cli/client"
-	"github.com/quorddb/quord/internal/cli/deployment"
 	"github.com/quorddb/quord/internal/cli/keycopy"
 	"github.com/quorddb/quord/internal/cli/scratch"
+	"github.com/quorddb/quord/internal/cli/target"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/redis/search/catalog"
 )
@@ -52,8 +52,8 @@ func defined(t *testing.T, lines ...string) *catalog.Catalog {
 	return c
 }
 
-func (s *searchServer) deployment(t *testing.T) *deployment.Deployment {
-	d := deployment.New(client.Login{Addr: "fake", Protocol: 2, Through: func() net.Conn {
+func (s *searchServer) connect(t *testing.T) *target.Redis {
+	d := target.NewRedis(client.Login{Addr: "fake", Protocol: 2, Through: func() net.Conn {
 		near, far := net.Pipe()
 		go s.serve(far)
 		return near
@@ -174,7 +174,7 @@ func newStandby(t *testing.T, to *searchServer) *standby {
 		Omits:   source.IsSpoiled,
 		Indexes: func(context.Context) (*catalog.Catalog, error) { return s.wanted, nil },
 	}
-	must(t, s.Open(t.Context(), "source", &Target{Deployment: to.deployment(t), Database: AllDatabases}, NewProgress(&s.log, func(string) {})))
+	must(t, s.Open(t.Context(), "source", &Target{Redis: to.connect(t), Database: AllDatabases}, NewProgress(&s.log, func(string) {})))
 	t.Cleanup(func() { must(t, s.Close()) })
 	return s
 }
@@ -263,7 +263,7 @@ func TestIndexesOfAnExport(t *testing.T) {
 		if c.rdb {
 			export, out = RDB{}.Export, io.Discard
 		}
-		must(t, export(t.Context(), &Source{Deployment: from.deployment(t), Database: c.database}, out, p))
+		must(t, export(t.Context(), &Source{Deployment: from.connect(t).Deployment, Database: c.database}, out, p))
 		got := fmt.Sprint(strings.Count(file.String(), "\n"), p.OmittedIndexes(), p.Missing())
 		if !strings.HasPrefix(got, c.wants) || !strings.Contains(log.String(), c.logged) || c.logged == "" && log.Len() > 0 {
 			t.Errorf("%+v: got %s, and the log has:\n%s", c, got, &log)
@@ -278,7 +278,7 @@ func TestAnImportContinuesAfterItsIndexes(t *testing.T) {
 	run := func(from File, database int) (*Progress, error) {
 		from.Path, from.Stdin = "-", strings.NewReader(file)
 		p := NewProgress(io.Discard, func(string) {})
-		return p, Import(t.Context(), from, &Target{Deployment: to.deployment(t), Database: database}, p)
+		return p, Import(t.Context(), from, &Target{Redis: to.connect(t), Database: database}, p)
 	}
 	if p, _ := run(File{}, 3); len(p.OmittedIndexes()) != 2 {
 		t.Errorf("an import into database 3 omits %q", p.OmittedIndexes())

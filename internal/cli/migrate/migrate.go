@@ -13,6 +13,7 @@ import (
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/deployment"
 	"github.com/quorddb/quord/internal/cli/keycopy"
+	"github.com/quorddb/quord/internal/cli/target"
 )
 
 // Migration copies the keys, libraries and indexes of a running deployment to another one.
@@ -149,7 +150,7 @@ func (m *Migration) retry(ctx context.Context, attempt func() error) error {
 			err = attempt()
 		}
 		m.reached = m.reached || m.p.Keys > 0
-		if try == maxTries || !m.reached && !errors.Is(err, deployment.ErrChanged) || !isTemporary(err) {
+		if try == maxTries || !m.reached && !errors.Is(err, deployment.ErrChanged) || !target.MayPass(err) {
 			return err
 		}
 		if err := m.pause(ctx, err); err != nil {
@@ -196,21 +197,10 @@ func (m *Migration) look(ctx context.Context) ([]deployment.Master, error) {
 // pause prints an error and waits before the next attempt.
 func (m *Migration) pause(ctx context.Context, err error) error {
 	fmt.Fprintf(m.p.log, "%v; trying again\n", err)
-	select {
-	case <-ctx.Done():
+	if client.Pause(ctx, tryAgain) != nil {
 		return err
-	case <-time.After(tryAgain):
-		return nil
 	}
-}
-
-// isTemporary reports whether an error may be caused by a server that fails or starts. A write may have been applied nevertheless.
-func isTemporary(err error) bool {
-	if slices.Contains([]string{"UNCERTAIN", "TRYAGAIN", "CLUSTERDOWN", "LOADING", "BUSY", "MASTERDOWN", client.Superseded}, client.Code(err)) {
-		return true
-	}
-	kinds := []error{client.ErrUnreachable, client.ErrClosed, deployment.ErrChanged, deployment.ErrIncomplete}
-	return slices.ContainsFunc(kinds, func(kind error) bool { return errors.Is(err, kind) })
+	return nil
 }
 
 // run copies the keys, libraries and indexes that differ, and deletes the copied ones that the source does not have any more.

@@ -10,7 +10,6 @@ import (
 	"sync"
 
 	"github.com/quorddb/quord/internal/cli/client"
-	"github.com/quorddb/quord/internal/cli/deployment"
 	"github.com/quorddb/quord/internal/cli/keycopy"
 	"github.com/quorddb/quord/internal/cli/pattern"
 	"github.com/quorddb/quord/internal/cli/scratch"
@@ -26,7 +25,7 @@ type Mirror struct {
 	// Replace allows a target with keys. DeleteSurplus deletes the chosen keys, libraries and indexes that only the target has.
 	Replace, DeleteSurplus bool
 	// Exclusive tells that only the mirror writes to the target, and needs DeleteSurplus. The copied keys are then not remembered, and a
-	// dry run names all keys and libraries that it would delete or replace.
+	// dry run names all keys and libraries that it would delete or replace. The caller begins the attempts.
 	Exclusive bool
 	// OnlyCopies tells that all keys of an exclusive target were copied from the source, so the log does not name deleted ones as surplus.
 	// The first comparison sets it.
@@ -54,10 +53,10 @@ func (r *Mirror) firstCopy() []string {
 const mayContinue = "first copy"
 
 // AbandonFirstCopy makes the next mirror of a cluster need Replace, because programs may use the target from now on.
-func AbandonFirstCopy(ctx context.Context, target client.Login, cluster string) error {
-	to := &Target{Deployment: deployment.New(target), Database: AllDatabases}
+func AbandonFirstCopy(ctx context.Context, login client.Login, cluster string) error {
+	to := NewTarget(login, AllDatabases)
 	defer to.Close()
-	if err := to.MarkPresentRole(ctx); err != nil {
+	if err := to.Mark(ctx); err != nil {
 		return err
 	}
 	m, err := toTarget(ctx, archivePrefix+cluster, to, NewProgress(io.Discard, func(string) {}))
@@ -132,9 +131,6 @@ func (r *Mirror) logf(format string, args ...any) {
 	fmt.Fprintf(r.m.p.log, "quord: "+format+"\n", args...)
 }
 
-// IsTemporary reports whether an error may be caused by a target that fails or starts.
-func (*Mirror) IsTemporary(err error) bool { return isTemporary(err) }
-
 // HasRestarted reports whether the target may have lost keys since the latest comparison.
 func (r *Mirror) HasRestarted(ctx context.Context) (bool, error) {
 	runs, err := r.currentRuns(ctx)
@@ -160,8 +156,10 @@ func (r *Mirror) chosen(from keycopy.Private, database int, names []string) []st
 // Compare copies all that differs. First it deletes the copies of the keys that are gone, because the others may need their room.
 func (r *Mirror) Compare(ctx context.Context, from keycopy.Private) (err error) {
 	m := r.m
-	if err := m.to.begin(ctx, r.name); err != nil {
-		return err
+	if !r.Exclusive {
+		if err := m.to.begin(ctx, r.name); err != nil {
+			return err
+		}
 	}
 	if r.runs, err = r.currentRuns(ctx); err != nil {
 		return err

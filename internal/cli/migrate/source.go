@@ -13,6 +13,7 @@ import (
 	"github.com/quorddb/quord/internal/cli/deployment"
 	"github.com/quorddb/quord/internal/cli/keycopy"
 	"github.com/quorddb/quord/internal/cli/pattern"
+	"github.com/quorddb/quord/internal/cli/target"
 )
 
 // AllDatabases stands for the number of a database if none is chosen.
@@ -93,7 +94,7 @@ func countDatabases(ctx context.Context, d *deployment.Deployment) (int, error) 
 // setting returns the value of a setting. known is false if the server does not tell it.
 func setting(ctx context.Context, s *deployment.Server, name string) (value string, known bool, err error) {
 	reply, err := s.Do(ctx, "CONFIG", "GET", name)
-	if client.Code(err) != "" && !isTemporary(err) {
+	if target.KindOf(err) == target.Refused {
 		return "", false, nil
 	}
 	pair, _ := reply.([]any)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorddb/quord/internal/cli/keycopy"
 	"github.com/quorddb/quord/internal/cli/pattern"
+	"github.com/quorddb/quord/internal/cli/target"
 )
 
 // A surplus key, library or index is one that the target has, that the source lacks, and that was not copied from there. It may belong to
@@ -41,7 +42,7 @@ func (r *Mirror) findSurplus(ctx context.Context, from keycopy.Private) error {
 		})
 		switch {
 		case err == nil:
-		case r.DeleteSurplus || isTemporary(err) || ctx.Err() != nil:
+		case r.DeleteSurplus || target.MayPass(err) || ctx.Err() != nil:
 			return fmt.Errorf("look for surplus keys: %w", err)
 		default: // the copy itself needs no right to SCAN
 			r.logf("warning: the target may have keys that the source lacks: %v", err)

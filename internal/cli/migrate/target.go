@@ -1,31 +1,33 @@
 package migrate
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"strconv"
 
 	"github.com/quorddb/quord/internal/cli/client"
-	"github.com/quorddb/quord/internal/cli/deployment"
 	"github.com/quorddb/quord/internal/cli/keycopy"
+	"github.com/quorddb/quord/internal/cli/target"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/search/catalog"
 )
 
 // Target is a deployment to which keys are copied.
 type Target struct {
-	*deployment.Deployment
+	*target.Redis
 	// Database gets all keys. With AllDatabases, each key keeps the number of its database.
 	Database int
 	// DryRun drops all writes.
 	DryRun bool
-	// Job is the job of all attempts. By default it follows from the source. If it is set, no copy begins without an attempt.
-	Job string
 
 	lacking map[int]error               // by database of the target; nil if the database exists
 	sent    map[string]*catalog.Catalog // see changeIndexes
+}
+
+// NewTarget returns the target behind the address of a login. It does not connect yet.
+func NewTarget(l client.Login, database int) *Target {
+	return &Target{Redis: target.NewRedis(l), Database: database}
 }
 
 // place returns the database that gets the keys of a database of the source.
@@ -123,36 +125,21 @@ func (t *Target) begin(ctx context.Context, source string) error {
 	if t.DryRun {
 		return nil
 	}
-	if t.Job == "" { // a standby refuses all marks
-		if err := t.MarkPresentRole(ctx); err != nil {
-			return err
-		}
+	if err := t.Mark(ctx); err != nil {
+		return err
 	}
 	if source == "" {
-		return t.BeginAttempt(ctx, "")
+		return t.Begin(ctx, "")
 	}
-	err := t.BeginAttempt(ctx, cmp.Or(t.Job, fmt.Sprintf("import %s into %d", source, t.Database)))
-	if err == nil && t.Job != "" && t.Attempt() == 0 {
-		return client.ErrNoAttempt
-	}
-	return err
+	return t.Begin(ctx, fmt.Sprintf("import %s into %d", source, t.Database))
 }
 
-// writeError converts the error of a write, so that the import does not try again if a late write could undo that.
-func (t *Target) writeError(err error) error {
-	if t.Unfenced() {
-		return client.Unfenced(err)
-	}
-	return err
-}
-
-// write is like Ask, but sends nothing in a dry run.
+// write is like Write, but sends nothing in a dry run.
 func (t *Target) write(ctx context.Context, database int, commands [][]any) ([]any, error) {
 	if t.DryRun {
 		return nil, nil
 	}
-	replies, err := t.Ask(ctx, database, commands)
-	return replies, t.writeError(err)
+	return t.Write(ctx, database, commands)
 }
 
 // writer returns the writer of keys, which tells p of those that the target refuses.
@@ -215,8 +202,8 @@ func (t *Target) writeToMasters(ctx context.Context, command ...any) error {
 		return err
 	}
 	for _, m := range masters {
-		if _, err := m.Do(ctx, command...); err != nil {
-			return t.writeError(err)
+		if err := t.WriteTo(ctx, m, command...); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -10,6 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/deployment"
 	"github.com/quorddb/quord/internal/cli/keycopy"
+	"github.com/quorddb/quord/internal/cli/target"
 	"github.com/quorddb/quord/internal/redis/search/catalog"
 )
 
@@ -93,9 +94,9 @@ func (t *Target) changeIndexes(ctx context.Context, m deployment.Master, present
 		if outcomes[index] = nil; t.DryRun {
 			continue
 		}
-		_, err := m.Do(ctx, keycopy.Command(words)...)
-		if err != nil && (client.Code(err) == "" || isTemporary(err)) {
-			return fmt.Errorf("store the index %.*q: %w", maxShownName, index, t.writeError(err))
+		err := t.WriteTo(ctx, m, keycopy.Command(words)...)
+		if err != nil && target.KindOf(err) != target.Refused {
+			return fmt.Errorf("store the index %.*q: %w", maxShownName, index, err)
 		}
 		outcomes[index] = err
 		if next, unknown := known.After([][]string{words}); err == nil && unknown == nil {

@@ -120,10 +120,10 @@ func TestLostMessagesAreReported(t *testing.T) {
 		}
 	}
 	check("more than 64 MiB", answering(from.in(0), "MEMORY", int64(65<<20)), newServer(t))
-	check("answer to DUMP: NOPERM", answering(from.in(0), "DUMP", errors.New("NOPERM")), newServer(t))
+	check("answer to DUMP: NOPERM", answering(from.in(0), "DUMP", keycopy.ReplyError("NOPERM")), newServer(t))
 	older := newServer(t)
 	older.writer.Ask = func(ctx context.Context, _ int, commands [][]any) ([]any, error) {
-		return answering(older.in(0), "XNACK", errors.New("ERR unknown command"))(ctx, commands)
+		return answering(older.in(0), "XNACK", keycopy.ReplyError("ERR unknown command"))(ctx, commands)
 	}
 	check("the target has no idempotent producers", from.in(0), older)
 	from.must("XDEL", "s", first)

@@ -20,6 +20,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/cli/keycopy"
 	"github.com/quorddb/quord/internal/cli/tempdir"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -175,9 +176,14 @@ func deliveryTime(c *request.Command) (at int64, timed bool) {
 	return 0, false
 }
 
+// refusal returns an error reply.
+func refusal(format string, args ...any) error {
+	return keycopy.ReplyError("ERR " + fmt.Sprintf(format, args...))
+}
+
 func (s *Server) execute(database int, args [][]byte) (any, error) {
 	if database >= Databases {
-		return fmt.Errorf("ERR the database %d is beyond the %d of a cluster", database, Databases), nil
+		return refusal("the database %d is beyond the %d of a cluster", database, Databases), nil
 	}
 	if args = translate(args); args == nil {
 		return "OK", nil
@@ -185,7 +191,7 @@ func (s *Server) execute(database int, args [][]byte) (any, error) {
 	c := request.NewCommand(args...)
 	c.Database = uint8(database)
 	if c.Spec == nil || c.Spec.Eval == nil {
-		return fmt.Errorf("ERR unknown command %.64q", args[0]), nil
+		return refusal("unknown command %.64q", args[0]), nil
 	}
 	execute := s.read
 	if c.Spec.IsWrite() {
@@ -196,12 +202,12 @@ func (s *Server) execute(database int, args [][]byte) (any, error) {
 		return nil, err
 	}
 	if len(replies) != 1 {
-		return fmt.Errorf("ERR %.64q was not executed", args[0]), nil
+		return refusal("%.64q was not executed", args[0]), nil
 	}
 	reply, downgradeErr := resp.Downgrade(nil, replies[0])
 	v, _, parseErr := resp.Parse(reply)
 	if downgradeErr != nil || parseErr != nil {
-		return fmt.Errorf("ERR %.64q has the reply %.64q", args[0], replies[0]), nil
+		return refusal("%.64q has the reply %.64q", args[0], replies[0]), nil
 	}
 	return plain(v), nil
 }
@@ -254,7 +260,7 @@ func plain(v resp.Value) any {
 	case '_':
 		return nil
 	case '-':
-		return errors.New(string(v.Text))
+		return keycopy.ReplyError(v.Text)
 	case ':':
 		n, _ := v.Int()
 		return n

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/cli/client"
-	"github.com/quorddb/quord/internal/cli/deployment"
 	"github.com/quorddb/quord/internal/cli/migrate"
 	"github.com/quorddb/quord/internal/cli/redisconf"
 	"github.com/quorddb/quord/internal/redis/record"
@@ -58,7 +57,7 @@ func (d *Dir) importData(ctx context.Context, login client.Login, log *slog.Logg
 			log.Info("importing", "progress", line)
 		}
 	})
-	to := &migrate.Target{Deployment: deployment.New(login), Database: migrate.AllDatabases}
+	to := migrate.NewTarget(login, migrate.AllDatabases)
 	defer to.Close()
 	if err := migrate.Import(ctx, migrate.File{Path: d.source, LoadTruncated: d.redis.AppendOnly && d.redis.LoadTruncated}, to, p); err != nil {
 		return fmt.Errorf("import %s: %w", d.source, err)

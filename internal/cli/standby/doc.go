@@ -4,21 +4,15 @@
 // libraries and indexes with a migrate.Mirror, to Quord or Redis. A cluster of Quord also gets the keyspaces and users, if the user asks
 // for them, and a record for its status (admin.Standby).
 //
-// Follow gives a cluster the role of a standby (package role), and is its follower. Promote ends that role. It asks a running follower to do
-// so, because that one has the source's keys already. Without an answer, it follows the archive itself, unless the user forces it to
-// take the cluster as it is.
+// Follow and Promotion run the protocol of package promotion. This package gives it the connections, the archive and the keys.
 //
 // # Invariants
 //
 //   - Whatever the server refuses is logged at once, tried again, and returned by Finish if it is still missing then.
 //   - Only keys, libraries, indexes, keyspaces and users that were copied from this source are deleted, unless Options.DeleteSurplus is set.
 //   - A server that programs may have used is never written without Options.Replace.
-//   - A follower records each moment before it copies its changes. It copies no earlier one at its start, unless the user forces that.
-//   - The first tablet becomes writable only by a command of the latest attempt, after its last write. A new attempt needs all tablets. So
-//     once a tablet is promoted, the keys are final, and anybody may promote the other tablets.
 //
 // # Concurrency
 //
-// One goroutine uses a Target. A follower has a second one, which listens for Promote on a connection of its own.
-// A promotion that reads the archive has one that keeps followers away (takeover.go).
+// One goroutine uses a Target. A follower or a promotion has a second one for its heartbeats, with a connection of its own.
 package standby

@@ -3,22 +3,33 @@ package standby
 import (
 	"context"
 	"fmt"
-	"io"
+	"slices"
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/role"
 	"github.com/quorddb/quord/internal/cli/backup"
+	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/cli/keycopy"
+	"github.com/quorddb/quord/internal/cli/target"
 	"github.com/quorddb/quord/internal/redis/record"
 )
 
 // This file looks for the imports and restores that no promotion could stop. See package role.
 
-// requireNoCopiedKeys returns an error while the cluster has the set of an import or a follower. That program may have stalled and lost
+// inspector is the promotion.Inspector of a cluster.
+type inspector struct {
+	host
+	dryRun bool
+}
+
+func (in inspector) CountKeys() (int64, error) { return backup.CountKeys(in.ctx, in.cluster) }
+
+// RequireNoCopiedKeys returns an error while the cluster has the set of an import or a follower. That program may have stalled and lost
 // its connection, and only the user can know whether it has ended. A dry run only warns, so that it can name the losses before any deletion.
-func requireNoCopiedKeys(ctx context.Context, c *backup.Cluster, o *Options) error {
+func (in inspector) RequireNoCopiedKeys() error {
 	const match = role.CopiedPrefix + "*"
 	for _, database := range []int{record.Databases - 1, 0} { // a user without CONFIG GET keeps the set in database 0
-		sets, err := c.Keys(ctx, database, match)
+		sets, err := matchingKeys(in.ctx, in.cluster, database, match)
 		if err != nil {
 			return fmt.Errorf("look for imports and restores of earlier releases: %w", err)
 		}
@@ -28,26 +39,51 @@ func requireNoCopiedKeys(ctx context.Context, c *backup.Cluster, o *Options) err
 		refusal := fmt.Errorf("an import or a follower has left the set %.200q, and a program of an earlier release could overwrite keys after the "+
 			"promotion: make sure that each such program has ended, and that no supervisor starts it again. "+
 			"Then run `quord del --db %d --match '%s'` at this cluster, and try again", sets[0], database, match)
-		if !o.DryRun {
+		if !in.dryRun {
 			return refusal
 		}
-		fmt.Fprintf(o.Log, "quord: warning: without --dry-run, this is an error: %v\n", refusal)
+		in.Logf("warning: without --dry-run, this is an error: %v", refusal)
 	}
 	return nil
 }
 
-// requireNoEarlierTool returns an error while such a program is connected to a node. It warns of the nodes that do not answer.
-func requireNoEarlierTool(ctx context.Context, c *backup.Cluster, log io.Writer) error {
+// RequireNoEarlierTool returns an error while such a program is connected to a node. With warn, it names the nodes that do not answer.
+func (in inspector) RequireNoEarlierTool(warn bool) error {
 	var clients admin.Clients
-	if err := c.Ask(ctx, &clients, "QUORD.CLIENTS", "COUNT", 1); err != nil {
+	if err := in.cluster.Ask(in.ctx, &clients, "QUORD.CLIENTS", "COUNT", 1); err != nil {
 		return fmt.Errorf("look for imports and restores of earlier releases: %w", err)
 	}
 	if tool := clients.EarlierTool; tool != nil {
 		return fmt.Errorf("an import or a restore of an earlier release is connected from %.100q to the node %.8s, and could overwrite keys after "+
 			"the promotion: end that program, also if it is suspended, and try again", tool.Addr, tool.Node)
 	}
+	if !warn {
+		return nil
+	}
 	for _, n := range clients.Missing {
-		fmt.Fprintf(log, "quord: warning: %q %s: before the promotion, end each import or restore of an earlier release that uses this node\n", n.Addr, n.Why)
+		in.Logf("warning: %q %s: before the promotion, end each import or restore of an earlier release that uses this node", n.Addr, n.Why)
 	}
 	return nil
+}
+
+// matchingKeys returns the names of the keys of a database that match a pattern.
+func matchingKeys(ctx context.Context, c *target.Quord, database int, match string) (all []string, err error) {
+	err = c.Try(ctx, func(node *client.Client) error {
+		all = nil
+		ask := func(ctx context.Context, commands [][]any) ([]any, error) {
+			replies, err := node.Exchange(ctx, slices.Concat([][]any{{"SELECT", database}}, commands, [][]any{{"SELECT", 0}}))
+			if err != nil {
+				return nil, err
+			}
+			if refusal, refused := replies[0].(client.ReplyError); refused {
+				return nil, refusal
+			}
+			return replies[1 : len(replies)-1], nil
+		}
+		return keycopy.Scan(ctx, ask, match, func(names []string) error {
+			all = append(all, names...)
+			return nil
+		})
+	})
+	return all, err
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/cli/backup"
 	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/cli/target"
 )
 
 // The values of admin.Standby.Problem that concern limits.
@@ -21,7 +22,7 @@ const (
 // limits compares the data of a cluster with its maxmemory and the limits of its keyspaces. While the cluster has the role of a standby, it
 // keeps none of them (admin.Leeway), so the evictions would begin with the promotion. The methods look and problem of nil do nothing.
 type limits struct {
-	cluster         *backup.Cluster
+	cluster         *target.Quord
 	sourceMaxMemory int64
 	log             io.Writer
 	said            map[string]bool // each warning is logged once
@@ -67,9 +68,9 @@ func wholeCluster(maxMemory int64) backup.Keyspace {
 }
 
 // judge returns an error for each limit that is too low, and warns of the others that are exceeded. A busy cache lies a little above its
-// limit, so a standby may do that too if the source has the same one. exact is that of backup.Cluster.Limited.
+// limit, so a standby may do that too if the source has the same one. exact is that of backup.Limited.
 func (l *limits) judge(ctx context.Context, exact bool, sourceHas func(backup.Keyspace) bool) error {
-	whole, keyspaces, err := l.cluster.Limits(ctx, exact)
+	whole, keyspaces, err := backup.Limits(ctx, l.cluster, exact)
 	if err != nil {
 		if exact || client.Code(err) == "NOPERM" { // otherwise the next look may succeed
 			l.trouble = unknownLimits

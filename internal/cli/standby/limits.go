@@ -14,14 +14,14 @@ import (
 // checkLimits looks for keyspaces that exceed their limits. One that would evict far more than at the source gets a warning while there is
 // time to mend that, and an error at the end. The others get a warning at the end. surplus tells that the target has keys of its own.
 func (p *policies) checkLimits(ctx context.Context, surplus bool) error {
-	if p == nil || !p.Keyspaces || p.role != 0 { // see limits for a cluster with a role
+	if p == nil || !p.Keyspaces || p.terms != nil { // see limits for a cluster with a role
 		return nil
 	}
 	atSource, _, err := backup.ParsePolicies(p.items)
 	if err != nil {
 		return nil // copy has reported it
 	}
-	limited, err := p.cluster.Limited(ctx, p.last)
+	limited, err := backup.Limited(ctx, p.cluster, p.last)
 	for _, k := range limited {
 		own, fit := backup.KeyspaceOf(k), backup.FitOf(k, atSource, surplus)
 		over, remedy := fmt.Sprintf("the keyspace %s has more than its limit of %d bytes", own.Name(), k.Limit.MaxMemory), "raise the limit"

@@ -10,13 +10,14 @@ import (
 
 	"github.com/quorddb/quord/internal/cli/backup"
 	"github.com/quorddb/quord/internal/cli/keycopy"
+	"github.com/quorddb/quord/internal/cli/target"
 )
 
 // policies copies the keyspaces and the users. Two things wait for the switch-over, because they could stop the copy of the keys: W, and
 // the user under whose name the command runs. The methods of nil do nothing.
 type policies struct {
 	Options
-	cluster *backup.Cluster
+	cluster *target.Quord
 	copied  *keycopy.Copied
 
 	items   []byte // the source's, as in a backup

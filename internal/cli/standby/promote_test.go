@@ -8,16 +8,14 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/role"
-	"github.com/quorddb/quord/internal/cli/archive"
 	"github.com/quorddb/quord/internal/cli/backup"
 	"github.com/quorddb/quord/internal/cli/client"
-	"github.com/quorddb/quord/internal/cli/deployment"
-	"github.com/quorddb/quord/internal/cli/migrate"
+	"github.com/quorddb/quord/internal/cli/target"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/serving/promotion"
 )
 
 // fakeNode notes the commands that it gets. answer returns the reply to one, or "" for OK.
@@ -83,9 +81,9 @@ func (n *fakeNode) progress() backup.Progress {
 	return backup.Progress{Log: &n.log, Show: func(string) {}}
 }
 
-func (n *fakeNode) connect(t *testing.T) *backup.Cluster {
+func (n *fakeNode) connect(t *testing.T) *target.Quord {
 	t.Helper()
-	c, err := backup.Connect(t.Context(), n.login())
+	c, err := target.Connect(t.Context(), n.login())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -112,27 +110,13 @@ func wantError(t *testing.T, err error, text string) {
 	}
 }
 
-// A mirror of the archive may lag, or the archive may have lost its last files. The standby then has the only copy of the later writes.
-func TestAnEarlierArchiveDoesNotSetAStandbyBack(t *testing.T) {
-	n, early := answers(nil), &archive.Plan{Time: time.UnixMilli(999)}
-	o := Options{Progress: n.progress(), role: role.Standby(2), discard: 2, earlier: &admin.Standby{TimeMillis: 900, CopyingMillis: 1000}}
-	_, err := follow(t.Context(), nil, n.login(), early, o, nil)
-	wantError(t, err, "--discard-writes=2 to lose")
-	_, err = follow(t.Context(), nil, n.login(), early, o, &admin.Promotion{})
-	wantError(t, err, "--force to lose")
-	err = errors.Join(o.checkMoment(time.UnixMilli(1000), nil), o.checkMoment(early.Time, &admin.Promotion{Force: true}))
-	if err != nil || strings.Count(n.log.String(), "set back") != 1 {
-		t.Errorf("the same moment, or --force: %v, with the output %q", err, &n.log)
-	}
-}
-
 // A follower whose user has lost its rights at the promotion would undo the writes of programs. Other jobs go on without an attempt.
 func TestAFollowerDoesNothingWithoutAnAttempt(t *testing.T) {
 	for _, refusal := range []string{"-NOPERM no", "-ERR no"} {
 		n := answers(map[string]string{"QUORD.ATTEMPT": refusal})
 		c := n.connect(t)
-		c.Begin(role.Standby(1).Job(keysWork))
-		if _, err := c.Do(t.Context(), "DEL", "k"); !errors.Is(err, client.ErrNoAttempt) || n.got("DEL") {
+		c.Begin(role.Standby(1).Job("keys"))
+		if _, err := c.Do(t.Context(), "DEL", "k"); !errors.Is(err, target.ErrNoAttempt) || n.got("DEL") {
 			t.Errorf("after %s, a follower gets %v", refusal, err)
 		}
 		c.Begin("standby of 1")
@@ -156,60 +140,22 @@ func TestEachConnectionOfARestoreSaysThatItFollows(t *testing.T) {
 	}
 }
 
-// If the follower wrote keys before their moment is recorded, the next one would not notice an archive that lacks them.
-func TestAFollowerWritesNoMomentThatIsNotRecorded(t *testing.T) {
-	for refusal, temporary := range map[string]bool{"-CLUSTERDOWN no": true, "-READONLY no": false} {
-		n := answers(map[string]string{"QUORD.BACKUP": refusal, "QUORD.STATUS": "%0"})
-		f := &follower{Target: &Target{status: &status{cluster: n.connect(t)}}, plain: n.connect(t), begun: true}
-		err := f.Copy(t.Context(), &archive.State{Time: time.UnixMilli(7)})
-		if err == nil || f.IsTemporary(err) != temporary || !n.got(`"copying_ms":7`) {
-			t.Errorf("after %s, the copy returns %v, and has sent:\n%s", refusal, err, n.commands)
-		}
+// A follower that has stalled would otherwise replace the record and the users of a later one.
+func TestEachNewAttemptIsChecked(t *testing.T) {
+	n := answers(map[string]string{"QUORD.ATTEMPT": ":7", "QUORD.STATUS": "%0", "QUORD.BACKUP": "-SUPERSEDED no"})
+	h := newHost(t.Context(), n.connect(t), n.progress())
+	var verdict error
+	if err := h.Begin("job", func(admin.Backups) error { return verdict }); err != nil {
+		t.Fatal(err)
 	}
-}
-
-// Another follower may start later, or may copy later changes while this one loads the archive.
-func TestAFollowerThatWasOvertakenChangesNothing(t *testing.T) {
-	for _, field := range []string{"copying_ms", "started_ms"} {
-		n := answers(map[string]string{"QUORD.STATUS": "%1 +backups %1 +standby %2 +period :1 +" + field + " :8"})
-		c := n.connect(t)
-		target := &Target{status: &status{cluster: c}, keys: new(migrate.Mirror), server: &migrate.Target{Deployment: deployment.New(n.login())}}
-		f := &follower{Target: target, plain: c, listener: &listener{cluster: c.Another()}}
-		err := errors.Join(f.Copy(t.Context(), &archive.State{Time: time.UnixMilli(7)}), f.close(t.Context()))
-		if !errors.Is(err, errOvertaken) || n.got("QUORD.ATTEMPT") || n.got("QUORD.BACKUP") {
-			t.Errorf("with a later %s, the follower ends with %v after:\n%s", field, err, n.commands)
-		}
+	verdict = errors.New("overtaken")
+	if err := h.Record(admin.StandbyParameter, nil); !errors.Is(err, verdict) || !h.Forbids(err) || strings.Count(n.commands, "QUORD.BACKUP") != 1 {
+		t.Errorf("the record gets %v after:\n%s", err, n.commands)
 	}
-}
-
-// If one tablet has lost the attempt in a recovery, the cluster is not one moment, so the others must stay a standby too.
-func TestAPromotionFirstAsksAllTabletsForItsAttempt(t *testing.T) {
-	n := answers(map[string]string{"QUORD.STANDBY": "*2 :1 :1"})
-	err := promoteTablets(t.Context(), n.connect(t), 1, func(command ...any) (any, error) {
-		if len(command) > 1 {
-			t.Errorf("some tablets get %v", command)
-		}
-		return nil, client.ReplyError("SUPERSEDED")
-	})
-	wantError(t, err, "SUPERSEDED")
 }
 
 // Without the record, nobody would learn that the user of the follower still has the password of the standby.
-func TestTheRecordStaysUntilTheOwnUserIsStored(t *testing.T) {
-	for refusal, stays := range map[string]bool{"": false, "-ERR no": true} {
-		n := answers(map[string]string{"QUORD.USERS": refusal})
-		c, request := n.connect(t), admin.Promotion{Request: 1}
-		target := &Target{
-			cluster: c, status: &status{cluster: c}, keys: new(migrate.Mirror), server: &migrate.Target{Deployment: deployment.New(n.login())},
-			policies: &policies{Options: Options{Loaded: func(string) {}}, cluster: c, last: true, ownUser: "user default on"},
-		}
-		f := &follower{Target: target, listener: &listener{cluster: c.Another(), request: &request, answered: request}, warnings: []string{"a doubt"}}
-		f.Promoted = true
-		err := f.close(t.Context())
-		if (err != nil) != stays || n.got("STANDBY null") == stays || n.got("has failed") != stays || !n.got(`"warning":"a doubt`) {
-			t.Errorf("with the reply %q, the follower ends with %v after:\n%s", refusal, err, n.commands)
-		}
-	}
+func TestARepeatedPromotionTellsOfTheOwnUser(t *testing.T) {
 	n := answers(map[string]string{"QUORD.STANDBY": "*2 :2 :2", "QUORD.STATUS": "%1 +backups %1 +standby %2 +period :1 +users #t"})
 	for _, force := range []bool{false, true} {
 		r, err := (&Promotion{Login: n.login(), Force: force, Progress: n.progress()}).Promote(t.Context())
@@ -245,9 +191,9 @@ func TestAPromotionShowsTheWarningOfTheFollower(t *testing.T) {
 // Without an attempt, a stalled follower could remove the record of a restore that begins after the promotion.
 func TestAStandbyGivesUpRestoresWithinAnAttempt(t *testing.T) {
 	n := answers(map[string]string{"QUORD.STATUS": "%1 +backups %1 +restore %1 +name +all", "QUORD.ATTEMPT": ":7"})
-	o := Options{Progress: n.progress(), role: role.Standby(1)}
-	err := abandonRestores(t.Context(), n.connect(t), &o)
-	if err != nil || !n.got("QUORD.ATTEMPT BEGIN "+o.role.Job("restores")+"\nQUORD.RING\nQUORD.BACKUP RECORD RESTORE null") {
+	o := promotion.Terms{Role: role.Standby(1)}
+	err := abandonRestores(newHost(t.Context(), n.connect(t), n.progress()), &o)
+	if err != nil || !n.got("QUORD.ATTEMPT BEGIN "+o.Role.Job("restores")+"\nQUORD.BACKUP RECORD RESTORE null") {
 		t.Errorf("%v, after the commands:\n%s", err, n.commands)
 	}
 }

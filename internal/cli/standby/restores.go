@@ -1,28 +1,22 @@
 package standby
 
-import (
-	"context"
-	"fmt"
-
-	"github.com/quorddb/quord/internal/cli/backup"
-)
+import "github.com/quorddb/quord/internal/serving/promotion"
 
 // abandonRestores gives up the unfinished restores of a standby. Otherwise their commands would continue them after the promotion, even without
 // --replace, and the cluster would take no backups.
-func abandonRestores(ctx context.Context, c *backup.Cluster, o *Options) error {
-	records, err := askRecords(ctx, c)
+func abandonRestores(h host, t *promotion.Terms) error {
+	records, err := h.Records()
 	if err != nil || records.Restore == nil {
 		return err
 	}
 	for r := records.Restore; r != nil; r = r.Earlier {
-		fmt.Fprintf(o.Log, "quord: warning: a standby gives up the unfinished restore of %.200q\n", r.Name)
+		h.Logf("warning: a standby gives up the unfinished restore of %.200q", r.Name)
 	}
-	if o.DryRun {
+	if t.DryRun {
 		return nil
 	}
-	fenced := c.Another() // a late write must not remove the record of a restore that begins after the promotion
+	fenced := h.cluster.Another() // a late write must not remove the record of a restore that begins after the promotion
 	defer fenced.Close()
-	fenced.Begin(o.role.Job("restores"))
-	_, err = fenced.Do(ctx, "QUORD.BACKUP", "RECORD", "RESTORE", "null")
-	return err
+	fenced.Begin(t.Role.Job("restores"))
+	return fenced.Record(h.ctx, "RESTORE", nil)
 }

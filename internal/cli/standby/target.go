@@ -1,7 +1,6 @@
 package standby
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,14 +8,14 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
-	"github.com/quorddb/quord/internal/base/role"
 	"github.com/quorddb/quord/internal/cli/archive"
 	"github.com/quorddb/quord/internal/cli/backup"
 	"github.com/quorddb/quord/internal/cli/client"
-	"github.com/quorddb/quord/internal/cli/deployment"
 	"github.com/quorddb/quord/internal/cli/migrate"
 	"github.com/quorddb/quord/internal/cli/moment"
+	"github.com/quorddb/quord/internal/cli/target"
 	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/serving/promotion"
 )
 
 // Options describe a standby.
@@ -34,24 +33,22 @@ type Options struct {
 	DryRun bool
 	backup.Progress
 
-	// role is set by Follow and Promote. earlier is the record of the period's last follower, or nil. discard would give that record up.
-	role    role.Role
-	earlier *admin.Standby
-	discard Discard
+	// terms is nil unless the server has the role of a standby.
+	terms *promotion.Terms
 	// sourceMaxMemory is the maxmemory that the source had at its backup, or 0.
 	sourceMaxMemory int64
 }
 
 // switchOver names the event at which programs begin to use the server.
 func (o *Options) switchOver() string {
-	if o.role != 0 {
+	if o.terms != nil {
 		return "the promotion"
 	}
 	return "Ctrl-C"
 }
 
 const (
-	// lookEvery is the interval at which the server is asked for its evictions, and told its moment.
+	// lookEvery is the interval at which the server is asked for its evictions and limits.
 	lookEvery = 10 * time.Second
 	// retryEvery is the interval at which refused keys, keyspaces and users are sent again.
 	retryEvery = time.Minute
@@ -65,89 +62,83 @@ type Target struct {
 	o        Options
 	server   *migrate.Target
 	keys     *migrate.Mirror
-	cluster  *backup.Cluster // nil unless the server is Quord
-	policies *policies       // nil unless users or keyspaces are copied
-	limits   *limits         // nil unless the server has the role of a standby
-	status   *status         // nil unless the server has taken the record
+	cluster  *target.Quord       // nil unless the server is Quord
+	policies *policies           // nil unless users or keyspaces are copied
+	limits   *limits             // nil unless the server has the role of a standby
+	status   *promotion.Recorder // nil unless the server has taken the record, and has no role
 
 	ready           bool // the first copy has ended
-	promotes        bool // the copy is that of a promotion
 	looked, retried time.Time
 }
 
 // Open checks that the server of a login can be the standby, and prepares it. The caller calls Close unless there is an error.
 func Open(ctx context.Context, login client.Login, o Options) (*Target, error) {
-	t := &Target{o: o, Counts: migrate.NewProgress(o.Log, o.Show), retried: time.Now()}
-	writer := login
-	writer.Marked = o.role == 0 && !o.DryRun
-	t.server = &migrate.Target{Deployment: deployment.New(writer), Database: migrate.AllDatabases, DryRun: o.DryRun}
+	c, unknown := target.Connect(ctx, login) // a Redis refuses, and the next step reports other errors
+	switch {
+	case unknown != nil && (o.Users || o.Keyspaces):
+		return nil, fmt.Errorf("--users and --keyspaces need a cluster of Quord: %w", unknown)
+	case unknown != nil && o.DeleteSurplus && mayBeQuord(unknown): // at the source, all of the latest keys would be surplus
+		return nil, fmt.Errorf("--delete-surplus needs an answer to QUORD.RING, to make sure that the target is not the source: %w", unknown)
+	case !o.DryRun:
+		login = target.Following(login)
+	}
+	return open(ctx, login, c, o)
+}
+
+// open is Open for any standby. It takes over c, which is nil unless the server is Quord.
+func open(ctx context.Context, login client.Login, c *target.Quord, o Options) (*Target, error) {
+	t := &Target{o: o, cluster: c, Counts: migrate.NewProgress(o.Log, o.Show), retried: time.Now()}
+	if c != nil { // the user's node may have failed since
+		login = login.At(c.Login().Addr)
+	}
+	t.server = migrate.NewTarget(login, migrate.AllDatabases)
+	t.server.DryRun, t.server.Cluster = o.DryRun, c
 	t.keys = &migrate.Mirror{
 		Match: o.Only.Match, NoFunctions: !o.Only.All(), NoIndexes: !o.Only.HasIndexes(), Replace: o.Replace, DeleteSurplus: o.DeleteSurplus,
-		Exclusive: o.role != 0, OnlyCopies: o.earlier != nil,
+		Exclusive: o.terms != nil, OnlyCopies: o.terms != nil && o.terms.Earlier != nil,
 	}
 	for database := range uint8(record.Databases) {
 		if o.Only.HasDatabase(database) {
 			t.keys.Databases = append(t.keys.Databases, int(database))
 		}
 	}
-	if err := t.open(ctx, login); err != nil {
+	if err := t.prepare(ctx); err != nil {
 		return nil, errors.Join(err, t.Close(ctx, err))
 	}
 	return t, nil
 }
 
-func (t *Target) open(ctx context.Context, login client.Login) error {
-	source, withPolicies := fmt.Sprintf("%.8s", t.o.Source), t.o.Users || t.o.Keyspaces
-	var unrecorded error
-	t.cluster, unrecorded = backup.Connect(ctx, login) // a Redis refuses, and the next step reports other errors
-	switch {
-	case unrecorded != nil && t.o.role != 0:
-		return unrecorded
-	case unrecorded != nil && withPolicies:
-		return fmt.Errorf("--users and --keyspaces need a cluster of Quord: %w", unrecorded)
-	case unrecorded != nil && t.o.DeleteSurplus && mayBeQuord(unrecorded): // at the source, all of the latest keys would be surplus
-		return fmt.Errorf("--delete-surplus needs an answer to QUORD.RING, to make sure that the target is not the source: %w", unrecorded)
-	case t.Cluster() == t.o.Source:
-		return fmt.Errorf("%s belongs to the cluster that the archive comes from: want --addr of the standby", login.Addr)
+func (t *Target) prepare(ctx context.Context) error {
+	if t.Cluster() == t.o.Source {
+		return fmt.Errorf("%s belongs to the cluster that the archive comes from: want --addr of the standby", t.server.Name())
 	}
-	if err := t.keys.Open(ctx, source, t.server, t.Counts); err != nil || t.o.DryRun {
+	source := fmt.Sprintf("%.8s", t.o.Source)
+	if err := t.keys.Open(ctx, source, t.server, t.Counts); err != nil || t.o.DryRun || t.cluster == nil {
 		return err
 	}
-	if t.cluster == nil {
-		return nil
-	}
-	first, job := admin.Standby{Source: source, Keyspaces: t.o.Keyspaces}, "standby of "+source
-	if r := t.o.role; r != 0 {
-		first.Period, first.Users, first.NoIndexes = r.Period(), t.o.Users, t.o.Only.NoIndexes
-		first.StartedMillis = time.Now().UnixMilli()
-		job, t.server.Job = r.Job("policies"), r.Job(keysWork)
-	}
-	if e := t.o.earlier; e != nil {
-		first.TimeMillis, first.CopyingMillis, first.Problem = e.TimeMillis, e.CopyingMillis, e.Problem
-		first.StartedMillis = max(first.StartedMillis, e.StartedMillis+1) // the earlier one may have had another clock
-	}
-	t.cluster.Begin(job)
-	t.status, unrecorded = newStatus(ctx, t.cluster, first, t.o.Log)
-	switch {
-	case unrecorded != nil && t.o.role != 0, client.Code(unrecorded) == client.ReadOnly:
-		return unrecorded
-	case unrecorded != nil && t.o.Keyspaces: // their limits would hold twice
-		return fmt.Errorf("--keyspaces needs nodes of this version, and the right to QUORD.BACKUP: %w", unrecorded)
-	case unrecorded != nil:
-		fmt.Fprintf(t.o.Log, "quord: warning: the status of the target will not show its lag: %v\n", unrecorded)
-	}
-	if t.o.role != 0 {
-		t.limits = &limits{cluster: t.cluster, sourceMaxMemory: t.o.sourceMaxMemory, log: t.o.Log, said: map[string]bool{}}
-	}
-	if withPolicies {
+	if t.o.Users || t.o.Keyspaces {
 		t.policies = &policies{Options: t.o, cluster: t.cluster, copied: t.keys.Copied(), said: map[string]bool{}}
 	}
+	if t.o.terms != nil { // the follower keeps the record
+		t.limits = &limits{cluster: t.cluster, sourceMaxMemory: t.o.sourceMaxMemory, log: t.o.Log, said: map[string]bool{}}
+		return nil
+	}
+	var unrecorded error
+	first := admin.Standby{Source: source, Keyspaces: t.o.Keyspaces}
+	t.status, unrecorded = promotion.NewRecorder(newHost(ctx, t.cluster, t.o.Progress), "standby of "+source, first)
+	switch {
+	case unrecorded == nil || target.IsForbidden(unrecorded):
+		return unrecorded
+	case t.o.Keyspaces: // their limits would hold twice
+		return fmt.Errorf("--keyspaces needs nodes of this version, and the right to QUORD.BACKUP: %w", unrecorded)
+	}
+	fmt.Fprintf(t.o.Log, "quord: warning: the status of the target will not show its lag: %v\n", unrecorded)
 	return nil
 }
 
-// mayBeQuord reports whether an error of backup.Connect leaves the kind of the server open. Others do not know the command, or RESP3.
+// mayBeQuord reports whether an error of target.Connect leaves the kind of the server open. Others do not know the command, or RESP3.
 func mayBeQuord(err error) bool {
-	return client.Code(err) == "NOPERM" || errors.Is(err, client.ErrUnreachable) || errors.Is(err, client.ErrClosed)
+	return client.Code(err) == "NOPERM" || target.IsLost(err)
 }
 
 // Cluster implements archive.Mirror.
@@ -162,10 +153,22 @@ func (t *Target) Cluster() string {
 func (t *Target) Only() backup.Selection { return t.o.Only }
 
 // IsTemporary implements archive.Mirror.
-func (t *Target) IsTemporary(err error) bool { return t.keys.IsTemporary(err) }
+func (t *Target) IsTemporary(err error) bool { return target.MayPass(err) }
 
 // Copy implements archive.Mirror.
 func (t *Target) Copy(ctx context.Context, s *archive.State) error {
+	if err := t.copy(ctx, s); err != nil || t.o.DryRun {
+		return err
+	}
+	t.status.Update(momentOf(s), t.problem(s))
+	t.noteCopied(s)
+	return nil
+}
+
+func momentOf(s *archive.State) promotion.Moment { return promotion.Moment{At: s.Time, Last: s.Last} }
+
+// copy is Copy without the record.
+func (t *Target) copy(ctx context.Context, s *archive.State) error {
 	restarted, err := t.keys.HasRestarted(ctx)
 	if err != nil {
 		return err
@@ -173,32 +176,43 @@ func (t *Target) Copy(ctx context.Context, s *archive.State) error {
 	retries := isDue(&t.retried, retryEvery)
 	t.policies.follow(ctx, s.Policies, retries) // first, so that new keys need not move to the slot of their keyspace
 	if err := t.copyKeys(ctx, s, restarted, retries); err != nil || t.o.DryRun {
-		return err
+		return t.leaveAfter(ctx, err)
 	}
-	looks := isDue(&t.looked, lookEvery)
-	if looks {
+	if isDue(&t.looked, lookEvery) {
 		t.keys.LookForEvictions(ctx)
 		_ = t.policies.checkLimits(ctx, t.keys.KeepsSurplus()) // it fails only if the target does not answer, and Finish asks again
 		t.limits.look(ctx, s.Policies)
 	}
-	problem := t.problem(s)
-	t.status.update(ctx, s.Time, cmp.Or(problem, t.limits.problem()), looks)
-	if t.promotes && !t.ready && problem != "" {
-		fmt.Fprintf(t.o.Log, "quord: the copy as of %s is incomplete: %s\n", moment.Format(s.Time), problem)
-	}
-	if t.ready = t.ready || t.promotes; !t.ready {
-		t.ready = true
-		copied := "all keys as of " + moment.Format(s.Time) + " are copied, and the"
-		if problem != "" {
-			copied = fmt.Sprintf("the copy as of %s is incomplete: %s. The", moment.Format(s.Time), problem)
-		}
-		next := "press Ctrl-C before programs use the target"
-		if t.o.role != 0 {
-			next = "`quord standby promote` makes the cluster writable"
-		}
-		fmt.Fprintf(t.o.Log, "quord: %s changes are followed: %s\n", copied, next)
-	}
 	return nil
+}
+
+// leaveAfter returns an error of the keys. If their node may have failed, or may be cut off from the others, they go to another one next.
+func (t *Target) leaveAfter(ctx context.Context, err error) error {
+	if target.IsLost(err) || target.KindOf(err) == target.Passing {
+		t.server.Leave(ctx)
+	}
+	return err
+}
+
+// noteCopied tells the user of the first copy.
+func (t *Target) noteCopied(s *archive.State) {
+	if t.ready {
+		return
+	}
+	t.ready = true
+	at, problem, next := moment.Format(s.Time), t.problem(s), "press Ctrl-C before programs use the target"
+	if t.o.terms != nil {
+		next = "`quord standby promote` makes the cluster writable"
+	}
+	switch promotes := t.o.terms != nil && t.o.terms.Takeover != nil; {
+	case promotes && problem != "":
+		fmt.Fprintf(t.o.Log, "quord: the copy as of %s is incomplete: %s\n", at, problem)
+	case promotes:
+	case problem != "":
+		fmt.Fprintf(t.o.Log, "quord: the copy as of %s is incomplete: %s. The changes are followed: %s\n", at, problem, next)
+	default:
+		fmt.Fprintf(t.o.Log, "quord: all keys as of %s are copied, and the changes are followed: %s\n", at, next)
+	}
 }
 
 // isDue reports whether an interval has passed since last. Then it begins the next one.
@@ -246,16 +260,16 @@ func (t *Target) problem(s *archive.State) string {
 func (t *Target) Finish(ctx context.Context, s *archive.State) error {
 	err := errors.Join(t.keys.Finish(ctx, s.Keys), t.policies.finish(ctx))
 	err = errors.Join(err, t.policies.checkLimits(ctx, t.keys.KeepsSurplus()))
-	t.status.update(ctx, s.Time, t.problem(s), false)
+	t.status.Update(momentOf(s), t.problem(s))
 	return err
 }
 
 // Close tells the server that the command ends, with an error or with nil.
 func (t *Target) Close(ctx context.Context, failure error) error {
 	ctx = context.WithoutCancel(ctx)
-	err := t.status.end(ctx, failure != nil)
+	err := t.status.End(failure != nil)
 	if refused := t.policies.storeOwnUser(ctx); refused != nil { // last, because this connection may lose its rights
-		err = errors.Join(refused, t.status.end(ctx, true))
+		err = errors.Join(refused, t.status.End(true))
 	}
 	return errors.Join(err, t.disconnect())
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorddb/quord/internal/cli/backup"
 	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/cli/target"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -44,7 +45,7 @@ func TestNoSurplusIsDeletedInAnUnknownCluster(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "the target is not the source") {
 		t.Errorf("the error is %v", err)
 	}
-	if _, err := backup.Connect(t.Context(), refusing("ERR unknown command 'QUORD.RING'")); err == nil || mayBeQuord(err) {
+	if _, err := target.Connect(t.Context(), refusing("ERR unknown command 'QUORD.RING'")); err == nil || mayBeQuord(err) {
 		t.Errorf("a Redis counts as Quord: %v", err)
 	}
 }

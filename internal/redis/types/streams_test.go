@@ -39,12 +39,12 @@ func (k *keys) say(lines ...string) (reply string) {
 func copyThroughAFile(t *testing.T, from, to client.Login) {
 	t.Helper()
 	var file bytes.Buffer
-	source, target := deployment.New(from), deployment.New(to)
+	source, target := deployment.New(from), migrate.NewTarget(to, 0)
 	defer source.Close()
 	defer target.Close()
 	progress := func() *migrate.Progress { return migrate.NewProgress(io.Discard, func(string) {}) }
 	must(t, migrate.Export(t.Context(), &migrate.Source{Deployment: source}, &file, progress()))
-	must(t, migrate.Import(t.Context(), migrate.File{Path: "-", Stdin: &file}, &migrate.Target{Deployment: target}, progress()))
+	must(t, migrate.Import(t.Context(), migrate.File{Path: "-", Stdin: &file}, target, progress()))
 }
 
 // A consumer that waits with CLAIM gets the job of a dead one as soon as that is idle for long enough, although no key changes.

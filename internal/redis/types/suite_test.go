@@ -17,7 +17,6 @@ import (
 	"github.com/quorddb/quord/internal/cli/backup"
 	"github.com/quorddb/quord/internal/cli/bucket"
 	"github.com/quorddb/quord/internal/cli/client"
-	"github.com/quorddb/quord/internal/cli/deployment"
 	"github.com/quorddb/quord/internal/cli/migrate"
 	"github.com/quorddb/quord/internal/cli/pattern"
 	"github.com/quorddb/quord/internal/redis/command"
@@ -150,12 +149,12 @@ func checkTypes(t *testing.T, types map[*eval.Type]sample) {
 
 	login.Protocol = 2
 	var file bytes.Buffer
-	servers := deployment.New(login)
+	servers := migrate.NewTarget(login, 0)
 	defer servers.Close()
 	progress := func() *migrate.Progress { return migrate.NewProgress(io.Discard, quiet.Show) }
-	must(t, migrate.Export(ctx, &migrate.Source{Deployment: servers}, &file, progress()))
+	must(t, migrate.Export(ctx, &migrate.Source{Deployment: servers.Deployment}, &file, progress()))
 	k.do("FLUSHALL")
-	must(t, migrate.Import(ctx, migrate.File{Path: "-", Stdin: &file}, &migrate.Target{Deployment: servers}, progress()))
+	must(t, migrate.Import(ctx, migrate.File{Path: "-", Stdin: &file}, servers, progress()))
 	k.check("an export", first)
 
 	k.do("CONFIG", "SET", "maxmemory-policy", "allkeys-random", "maxmemory", "100kb")

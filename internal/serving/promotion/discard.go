@@ -1,12 +1,10 @@
-package standby
+package promotion
 
 import (
 	"cmp"
-	"context"
 	"fmt"
-	"io"
 
-	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/base/admin"
 )
 
 // Discard is the number of --discard-writes, or 0 without that flag. With the number N, a cluster begins the period N+1.
@@ -50,34 +48,31 @@ func (s *standing) use(d Discard, dryRun bool) (Discard, error) {
 
 // Use records a try in the cluster, unless it is a dry run. It returns d if the number counts, and that even with an error if the cluster
 // cannot become a standby now. The caller calls it before all other steps that may fail.
-func (d Discard) Use(ctx context.Context, login client.Login, dryRun bool, log io.Writer) (Discard, error) {
-	unrecorded := func(err error) (Discard, error) {
-		if dryRun {
-			return 0, err
-		}
-		return 0, fmt.Errorf("%w\nthis try of %s is not recorded, so a later one may delete keys: if you give up, stop the command's supervisor", err, d)
-	}
-	c, err := connect(ctx, login)
-	if err != nil {
-		return unrecorded(err)
-	}
-	defer c.Close()
+func (d Discard) Use(h Host, dryRun bool) (Discard, error) {
 	var s standing
 	var unfit error
-	s.lowest, s.role, unfit = askRoles(ctx, c, 0) // a node that has been away first catches up with the registry
-	if err := s.readRegistry(ctx, c); err != nil {
-		return unrecorded(err)
+	s.lowest, s.role, unfit = h.Raise(0) // a node that has been away first catches up with the registry
+	if err := s.readRegistry(h); err != nil {
+		return 0, d.Unrecorded(err, dryRun)
 	}
 	before := s.discarded
 	counted, refusal := s.use(d, dryRun)
 	if s.discarded != before {
-		if _, err := c.Do(ctx, "QUORD.BACKUP", "RECORD", "DISCARDED", s.discarded); err != nil {
-			return unrecorded(cmp.Or(unfit, err))
+		if err := h.Record(admin.DiscardedParameter, s.discarded); err != nil {
+			return 0, d.Unrecorded(cmp.Or(unfit, err), dryRun)
 		}
 	}
 	if counted == 0 && refusal == nil {
-		fmt.Fprintf(log, "quord: %s is used up in this cluster, and has no effect\n", d)
+		h.Logf("%s is used up in this cluster, and has no effect", d)
 		return 0, nil
 	}
 	return counted, cmp.Or(refusal, unfit)
+}
+
+// Unrecorded adds a warning to an error that has kept Use from recording the try.
+func (d Discard) Unrecorded(err error, dryRun bool) error {
+	if dryRun {
+		return err
+	}
+	return fmt.Errorf("%w\nthis try of %s is not recorded, so a later one may delete keys: if you give up, stop the command's supervisor", err, d)
 }

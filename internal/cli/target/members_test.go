@@ -1,4 +1,4 @@
-package backup
+package target
 
 import (
 	"net"
@@ -30,12 +30,14 @@ func TestAConnectionLearnsOfNewMembers(t *testing.T) {
 			go serve(far)
 			return near
 		}})
-		must(t, err)
+		if err != nil {
+			t.Fatal(err)
+		}
 		defer c.Close()
 		member.Store("new:6379")
 		time.Sleep(learnEvery)
-		if _, err := c.Do(t.Context(), "PING"); err != nil || !slices.Equal(c.c.addrs, []string{"named:6379", "new:6379"}) {
-			t.Errorf("the addresses are %v, %v", c.c.addrs, err)
+		if _, err := c.Do(t.Context(), "PING"); err != nil || !slices.Equal(c.addrs, []string{"named:6379", "new:6379"}) {
+			t.Errorf("the addresses are %v, %v", c.addrs, err)
 		}
 	})
 }

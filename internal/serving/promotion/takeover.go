@@ -1,13 +1,10 @@
-package standby
+package promotion
 
 import (
-	"context"
 	"errors"
-	"sync"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
-	"github.com/quorddb/quord/internal/cli/backup"
 )
 
 // Of two followers, the one that has started later goes on. So a follower that its supervisor starts again and again would end each
@@ -17,51 +14,45 @@ import (
 func isTakeover(m *admin.Promotion) bool { return m != nil && m.Request == 0 }
 
 // announceTakeover keeps followers away until stop is called.
-func announceTakeover(ctx context.Context, c *backup.Cluster) (stop func(), err error) {
+func announceTakeover(h Host) (stop func(), err error) {
 	message := admin.Promotion{Beat: 1}
-	if err := tell(ctx, c, asking, &message); err != nil {
+	if err := h.Record(admin.PromotionParameter, message); err != nil {
 		return nil, err
 	}
-	own := c.Another()
-	beating, cancel := context.WithCancel(ctx)
-	var running sync.WaitGroup
-	running.Go(func() {
-		for pause(beating, 2*beatEvery) {
+	h = h.Lasting()
+	stopBeats := h.Beside(func(h Host) {
+		for h.Sleep(2*beatEvery) == nil {
 			message.Beat++
-			_ = tell(beating, own, asking, &message) // the promotion reports the trouble of the cluster
+			_ = h.Record(admin.PromotionParameter, message) // the promotion reports the trouble of the cluster
 		}
 	})
 	return func() {
-		cancel()
-		running.Wait()
-		own.Close()
-		briefly, cancel := context.WithTimeout(context.WithoutCancel(ctx), silence)
-		defer cancel()
-		_ = tell(briefly, c, asking, nil) // the next follower removes a message that stays
+		stopBeats()
+		_ = h.Record(admin.PromotionParameter, nil) // the next follower removes a message that stays
 	}, nil
 }
 
 var errTakeover = errors.New("`quord standby promote` is reading the archive in the place of this follower")
 
 // yieldToTakeover returns errTakeover while a promotion reads the archive. It removes the message of one that has died.
-func yieldToTakeover(ctx context.Context, c *backup.Cluster) error {
+func yieldToTakeover(h Host) error {
 	var first *admin.Promotion
 	var seen time.Time // when first arrived
 	for {
-		silent := first != nil && time.Since(seen) >= silence // only a later answer counts, because this process or its node may have stalled
-		records, err := askRecords(ctx, c)
+		silent := first != nil && h.Now().Sub(seen) >= silence // only a later answer counts, because this process or its node may have stalled
+		records, err := h.Records()
 		switch {
 		case err != nil || !isTakeover(records.Promotion):
 			return err
 		case first == nil:
-			first, seen = records.Promotion, time.Now()
+			first, seen = records.Promotion, h.Now()
 		case *records.Promotion != *first:
 			return errTakeover
 		case silent:
-			return tell(ctx, c, asking, nil)
+			return h.Record(admin.PromotionParameter, nil)
 		}
-		if !pause(ctx, beatEvery) {
-			return errors.New("interrupted")
+		if err := h.Sleep(beatEvery); err != nil {
+			return err
 		}
 	}
 }
