@@ -91,6 +91,7 @@ export function describeHealth() {
   return [
     html("h1", { class: tone }, html("span", { class: "dot" }), title),
     status.healthy && note("Every tablet has a leader and all its replicas."),
+    Boolean(status.backups.standby?.period) && note(...sentence("this cluster is a standby, and refuses writes until `quord standby promote`")),
     remarks.length > 0 && html("ul", {}, ...remarks.map((text) => html("li", {}, ...sentence(text)))),
     ...advice(),
     ...families(status),

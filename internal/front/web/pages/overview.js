@@ -14,12 +14,14 @@ const figure = (name, value, remark) => html("div", { class: "card" }, html("dt"
 const since = (ms) => duration(Math.max(state.beat - ms, 1000));
 
 /** @param {Status} status */
-function figures({ nodes, tablets, backups: { latest, failed, archive }, upgrade }) {
+function figures({ nodes, tablets, backups: { latest, failed, archive, standby }, upgrade }) {
   /** @param {"reads" | "writes"} kind */
   const rate = (kind) => rounded(state.tablets.reduce((sum, t) => sum + t[kind], 0));
   const versions = new Set(upgrade.nodes?.map((n) => n.version).filter(Boolean));
   const zones = new Set(members().map((m) => m.zone));
   return [
+    standby && figure("Standby", standby.time_ms ? `${since(standby.time_ms)} behind` : "First copy",
+      `of the cluster ${standby.source.slice(0, 8)}${standby.period ? ", read-only" : ""}`),
     figure("Nodes up", `${nodes.up} of ${nodes.up + nodes.suspect + nodes.down}`, zones.size > 1 && `in ${zones.size} zones`),
     figure("Tablets", count(tablets.total), state.members && `${plural(state.members.replicas, "replica")} each`),
     figure("Keys", count(tablets.keys), `${bytes(tablets.bytes)} of data${tablets.unavailable > 0 ? ", in the tablets with a leader" : ""}`),

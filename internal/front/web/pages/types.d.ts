@@ -10,6 +10,7 @@ interface Tablet {
   slots: [number, number]; keys: number; bytes: number; reads: number; writes: number; cpu_percent: number; leader: string; replicas: string[];
   split?: { step: string; done: number; total: number };
 }
+interface Standby { source: string; time_ms: number; period?: number }
 interface Backup { name: string; time_ms: number; keys: number; bytes: number }
 interface Move { keys: number; moved: number; cancelled: string; problem: string }
 interface Search { fullest_node: { id: string; bytes: number; limit_bytes: number }; building_shards: number; built_percent: number }
@@ -25,7 +26,7 @@ interface Status {
   tablets: { total: number; under_replicated: number; unavailable: number; moving: number; splitting: number; keys: number; bytes: number };
   workers: { name: string; state: string; why: string; bytes_per_s: number; eta_s: number }[] | null;
   upgrade: { format: number; next_step: string; nodes: { id: string; version: string }[] | null };
-  backups: { latest: Backup | null; failed: Backup | null; archive?: { time_ms: number; gap_ms: number } | null };
+  backups: { latest: Backup | null; failed: Backup | null; archive?: { time_ms: number; gap_ms: number } | null; standby?: Standby | null };
 }
 interface ClusterEvent { time_ms: number; tone: string; text: string; command?: string }
 interface Health {
