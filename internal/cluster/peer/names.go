@@ -2,7 +2,6 @@ package peer
 
 import (
 	"context"
-	"errors"
 	"net"
 	"net/netip"
 	"slices"
@@ -143,11 +142,12 @@ func (t *Transport) lookUp(name string) (*host, *lookup) {
 	return h, h.running
 }
 
-// finish ends the running lookup of a host. A failure leaves the last answer in place, unless the name no longer exists.
+// finish ends the running lookup of a host. A failure leaves the last answer in place, even if the name seems not to exist: when
+// the zone of a search domain fails, Go reports the NXDOMAIN of the bare name.
 func (n *names) finish(h *host, addresses []string, err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if failure, ok := errors.AsType[*net.DNSError](err); err == nil || ok && failure.IsNotFound {
+	if err == nil {
 		for _, known := range slices.Backward(h.addresses) { // they keep their order
 			addresses = withFirst(addresses, known)
 		}

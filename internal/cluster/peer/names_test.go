@@ -61,9 +61,10 @@ func connectsWithin(t *testing.T, a *node, limit time.Duration) {
 // Otherwise a cluster whose links have broken for a moment would stay down until all name servers work again.
 func TestNodesReconnectWhileNameServersFail(t *testing.T) {
 	for name, fail := range map[string]func(*nameServers){
-		"the first is silent": func(s *nameServers) { s.set(secondServer, nil, "192.0.2.2") },
-		"all are silent":      func(s *nameServers) { s.set(4*secondServer, errSilentServers) },
-		"all refuse":          func(s *nameServers) { s.set(0, &net.DNSError{Err: "server misbehaving", IsTemporary: true}) },
+		"the first is silent":     func(s *nameServers) { s.set(secondServer, nil, "192.0.2.2") },
+		"all are silent":          func(s *nameServers) { s.set(4*secondServer, errSilentServers) },
+		"the search domain fails": func(s *nameServers) { s.set(0, &net.DNSError{Err: "no such host", IsNotFound: true}) },
+		"all refuse":              func(s *nameServers) { s.set(0, &net.DNSError{Err: "server misbehaving", IsTemporary: true}) },
 	} {
 		for _, first := range []string{"this node", "the other node"} {
 			t.Run(name+", and "+first+" has dialled", func(t *testing.T) {
