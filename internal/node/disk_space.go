@@ -27,6 +27,7 @@ func (n *Node) watchDiskSpace() {
 	for {
 		select {
 		case <-timer.C:
+		case <-n.store.Grown():
 		case <-n.ctx.Done():
 			return
 		}

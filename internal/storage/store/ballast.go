@@ -42,6 +42,10 @@ func (s *Store) DiskSpace() (free, total uint64, err error) {
 	return usage.AvailBytes, usage.TotalBytes, nil
 }
 
+// Grown returns a channel that has a value after writes have caused a checkpoint. The caller should then call DiskSpace, because fast
+// writes use up the floor of a small disk within a tenth of a second.
+func (s *Store) Grown() <-chan struct{} { return s.checkpointer.grown }
+
 // KeepBallast allocates a ballast of this size unless there is one of more than half of it. It returns an error if the
 // file system cannot reserve space.
 func (s *Store) KeepBallast(bytes int64) error {

@@ -132,7 +132,7 @@ func (c *Config) setDefaults() {
 // pebbleOptions returns the options for Pebble. Its events go to s.
 func (c *Config) pebbleOptions(s *Store) *pebble.Options {
 	o := &pebble.Options{
-		FS:                          s.timedFS,
+		FS:                          givingUpFS{s.timedFS, s},
 		DisableWAL:                  true,
 		DisableConsistencyCheck:     true, // see adoptDataFiles
 		Cache:                       s.blocks,

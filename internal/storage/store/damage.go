@@ -96,6 +96,10 @@ func (s *Store) damagedFile(path string, cause error) {
 // backgroundError is called by Pebble when its background work fails. The store fails with it, except for damage to a
 // few tables, which the readers of those tables handle.
 func (s *Store) backgroundError(err error) {
+	if errors.Is(err, errGaveUp) {
+		s.cfg.Logger.Debug("a compaction waits for room on the disk", "dir", s.cfg.Dir)
+		return
+	}
 	damaged := pebble.IsCorruptionError(err) || errors.Is(err, kv.ErrCorrupt) // a table, or a blob file
 	if !damaged || s.damage.tooMany() {
 		_ = s.fail("background work", err)

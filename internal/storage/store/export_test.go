@@ -90,3 +90,13 @@ func (s *Store) OwnSizes() (sum int64, tables int, err error) {
 
 // CheckpointAsked reports whether the effort of derived changes calls for a checkpoint.
 func (s *Store) CheckpointAsked() bool { return s.derived.effort.Load() >= int64(maxEffort) }
+
+// HasGivenUp reports whether a compaction has given up for lack of room.
+func (s *Store) HasGivenUp() bool {
+	s.compactions.mu.Lock()
+	defer s.compactions.mu.Unlock()
+	return !s.compactions.restEnds.IsZero()
+}
+
+// EndBusyTime makes the store expect no further writes, as a pause would.
+func (s *Store) EndBusyTime() { s.space.givingUp.busyAt.Store(nil) }

@@ -21,6 +21,8 @@ const (
 	tablesPerFloor = 16
 	// minFittedCheckpoint is the least size to which a small disk lowers the checkpoints.
 	minFittedCheckpoint = 1 << 20
+	// minFittedTable is the same for tables.
+	minFittedTable = 512 << 10
 	// marginShare is the part of the floor that a step leaves for the journal and the manifest.
 	marginShare = 16
 )
@@ -40,13 +42,14 @@ func (c *Config) fitDisk() {
 	}
 }
 
-// fitLevels keeps Pebble's own compactions within the floor of a small disk. Pebble does not ask whether they fit.
+// fitLevels keeps Pebble's own compactions within the floor of a small disk. One that does not fit gives up (give_up.go).
 func (r *room) fitLevels(o *pebble.Options) {
 	floor := r.floor.Load()
 	if floor == 0 || floor == maxMinFree {
 		return
 	}
 	o.LBaseMaxBytes = min(o.LBaseMaxBytes, max(floor/2, minTableBytes))
+	o.TargetFileSizes[0] = min(o.TargetFileSizes[0], max(floor/tablesPerFloor, minFittedTable))
 	for level := 1; level < len(o.TargetFileSizes); level++ {
 		o.TargetFileSizes[level] = min(2*o.TargetFileSizes[level-1], max(floor/tablesPerFloor, o.TargetFileSizes[0]))
 	}

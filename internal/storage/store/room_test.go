@@ -139,9 +139,13 @@ func TestStepsWaitForRoom(t *testing.T) {
 	for i := range keys / 8 {
 		d.set(fmt.Sprint("key", 8*i), size)
 	}
+	d.EndBusyTime()
 	for free := int64(200 << 10); d.Backlog() > 0; free += 100 << 10 { // too little for the checkpoint, and then for the compaction
 		d.filler.Add(d.free() - free)
 		d.must(d.CompactAll(t.Context()))
+	}
+	if d.HasGivenUp() {
+		t.Error("a compaction has begun without room")
 	}
 	before := d.TableBytes()
 	d.filler.Store(0)
@@ -211,6 +215,9 @@ func TestStepsCountWhatTheCallerDoesNot(t *testing.T) {
 			}
 			d.filler.Store(d.free() - 400<<10)
 			d.must(d.Reclaim(t.Context(), 0))
+			if d.HasGivenUp() {
+				t.Error("a compaction has begun without room")
+			}
 			release()
 			d.await("the return of space", func() bool {
 				d.must(d.Reclaim(t.Context(), 0))
@@ -235,4 +242,28 @@ func TestCheckpointSoonWaitsForRoom(t *testing.T) {
 	if d.CheckpointAsked() || d.Backlog() == 0 || d.Err() != nil {
 		t.Errorf("the checkpoint has begun: %v", d.Err())
 	}
+}
+
+// Pebble begins its own compactions whatever the room. One that filled the disk would end the node.
+func TestPebblesCompactionsGiveUp(t *testing.T) {
+	const keys, size = 2000, 600
+	d := newSmallDisk(t, 32<<20, 0)
+	for i := range keys {
+		d.set(fmt.Sprint("key", i), size)
+	}
+	d.must(d.CompactAll(t.Context()))
+	d.reopen() // the old tables are gone afterwards, so no room appears later
+	d.filler.Store(d.free() - 900<<10)
+	d.await("a compaction that gives up", func() bool {
+		for i := range 10 {
+			d.set(fmt.Sprint("key", i*111), 1)
+		}
+		d.must(d.Checkpoint())
+		return d.HasGivenUp()
+	})
+	apply(t, d.Store, kv.Write{State: []kv.Op{{Kind: kv.DeleteRange, Key: []byte("key"), Value: []byte("kez")}}})
+	d.await("the return of space", func() bool {
+		d.must(d.Reclaim(t.Context(), 0))
+		return d.TableBytes() < keys*size/2
+	})
 }

@@ -40,6 +40,7 @@ type scheduler struct {
 	held     bool        // see hold
 	closed   bool
 	yielded  time.Time // the last call of yield
+	restEnds time.Time // see rest
 }
 
 var _ pebble.CompactionScheduler = (*scheduler)(nil)
@@ -65,6 +66,18 @@ func (s *scheduler) release() {
 	s.grant()
 }
 
+// rest postpones the next compaction.
+func (s *scheduler) rest(d time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.restEnds = time.Now().Add(d)
+}
+
+// mayStart reports whether another compaction may run now. mu is held.
+func (s *scheduler) mayStart() bool {
+	return s.db.GetAllowedWithoutPermission() > s.running && !time.Now().Before(s.restEnds)
+}
+
 // Register implements pebble.CompactionScheduler.
 func (s *scheduler) Register(_ int, db pebble.DBForCompaction) { s.db = db }
 
@@ -88,7 +101,7 @@ func (s *scheduler) TrySchedule() (bool, pebble.CompactionGrantHandle) {
 	if s.closed || s.held {
 		return false, nil
 	}
-	if s.db.GetAllowedWithoutPermission() > s.running {
+	if s.mayStart() {
 		s.running++
 		return true, &grant{s: s}
 	}
@@ -126,7 +139,7 @@ func (s *scheduler) grant() {
 		s.idle.Wait()
 	}
 	for !s.closed {
-		if s.db.GetAllowedWithoutPermission() <= s.running {
+		if !s.mayStart() {
 			break
 		}
 		s.granting = true

@@ -68,7 +68,7 @@ func (s *Store) compactTables(ctx context.Context, lower, upper []byte, current 
 		case err != nil:
 			return err
 		case fits:
-			if err := s.db.Compact(ctx, lower, end, false); err != nil {
+			if err := s.compactSlice(ctx, lower, end); err != nil {
 				return fmt.Errorf("store: compact the tables: %w", err)
 			}
 		}

@@ -33,6 +33,8 @@ const (
 
 // space is what Reclaim remembers between its calls.
 type space struct {
+	givingUp givingUp // any goroutine may use it
+
 	room        room // for any goroutine
 	hidden      hiddenGarbage
 	data        int64  // the size of the data at the last call
