@@ -72,17 +72,17 @@ func newDump() *Dump {
 	return &Dump{Databases: map[int]bool{}, Modules: map[string]bool{}, Indexes: newIndexes()}
 }
 
-// Uncompressed returns a reader of the content of a file that may be compressed with gzip.
+// Uncompressed returns a reader of the content of a file that may be compressed with gzip, by Valkey, or both.
 func Uncompressed(in io.Reader) (*bufio.Reader, error) {
 	r := bufio.NewReaderSize(in, 1<<16)
 	if magic, _ := r.Peek(2); !bytes.Equal(magic, []byte{0x1f, 0x8b}) { // the next read repeats an error
-		return r, nil
+		return unwrapped(r)
 	}
 	z, err := gzip.NewReader(r)
 	if err != nil {
 		return nil, fmt.Errorf("read the compressed file: %w", err)
 	}
-	return bufio.NewReaderSize(z, 1<<16), nil
+	return unwrapped(bufio.NewReaderSize(z, 1<<16))
 }
 
 // Recognizes reports whether a reader begins with an RDB file, with the commands of an append-only file, or with a manifest.

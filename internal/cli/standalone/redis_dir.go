@@ -109,7 +109,10 @@ func (r redisDir) checkContent(path string) error {
 		return nil // Redis 6 before its first write
 	}
 	content, err := redisfile.Uncompressed(f)
-	if err != nil || !redisfile.Recognizes(content) {
+	if err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	if !redisfile.Recognizes(content) {
 		return fmt.Errorf("%s is empty, damaged or no file of Redis: replace it, or move it away", path)
 	}
 	return nil
