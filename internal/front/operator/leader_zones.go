@@ -16,10 +16,16 @@ var leaderZones = clusterSetting{
 	valid: func(value []byte) bool { _, err := ParseLeaderZones(string(value)); return err == nil },
 }
 
+// maxZonesText bounds the value before it is sorted. The registry takes much less, but a zone may be repeated.
+const maxZonesText = 64 << 10
+
 // ParseLeaderZones returns the zones in a value of the setting leader-zones, sorted. It returns none for `any`.
 func ParseLeaderZones(value string) ([]string, error) {
 	if value == "any" {
 		return nil, nil
+	}
+	if len(value) > maxZonesText {
+		return nil, fmt.Errorf("want at most %d bytes", maxZonesText)
 	}
 	zones := strings.Split(value, ",")
 	if slices.Contains(zones, "") {

@@ -38,6 +38,8 @@ type parameters struct {
 	ownEvents bool
 	// ownClients keeps the clients of other nodes out of CLIENT LIST.
 	ownClients bool
+	// shortInfoError gives FT.INFO of an unknown index the error of format 4.
+	shortInfoError bool
 
 	backups admin.Backups // for LASTSAVE and INFO
 
@@ -117,6 +119,13 @@ var runtimeParameters = []parameter{
 		p.commandMemory = int(n)
 		return problem
 	}, bytesOf},
+	{"ft-info-error", always("long"), func(p *parameters, v string) string {
+		p.shortInfoError = strings.EqualFold(v, "short")
+		if !p.shortInfoError && !strings.EqualFold(v, "long") {
+			return "argument(s) must be one of the following: long, short"
+		}
+		return ""
+	}, strings.ToLower},
 	{"requirepass", always(""), func(*parameters, string) string { return "" }, auth.Hash}, // see package users
 }
 

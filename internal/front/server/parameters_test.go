@@ -249,3 +249,13 @@ func TestTuningSettingsHaveKinds(t *testing.T) {
 	}
 	c.want(`"OK"`, "CONFIG", "SET", "masterauth", "banana", "save", "900 1 300 10")
 }
+
+// The examination of a value of many megabytes would take seconds.
+func TestLongSettingsAreRefusedUnread(t *testing.T) {
+	c := newTestServer(t, Config{}, newFakeNode(t, 1)).dial()
+	for name, piece := range map[string]string{"hz": "1", "save": "1 1 "} {
+		c.wantPrefix("(error) ERR CONFIG SET failed", "CONFIG", "SET", name, strings.Repeat(piece, 5000))
+	}
+	c.want(`"OK"`, "CONFIG", "SET", "masterauth", strings.Repeat("x", 5000))
+	c.wantPrefix("(error) ERR leader-zones cannot be", "QUORD.SETTING", "leader-zones", strings.Repeat("a,", 40000)+"a")
+}

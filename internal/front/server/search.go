@@ -2,6 +2,7 @@ package server
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"strconv"
 
@@ -40,6 +41,9 @@ func search(c *session, args [][]byte, out []byte) []byte {
 		GiveWay: giveWay,
 	}
 	if err := s.Run(&c.host); err != nil {
+		if errors.Is(err, ft.ErrNoInfo) && (c.srv.backend.Format() < longInfoErrorSince || c.srv.params.Load().shortInfoError) {
+			err = ft.ErrNoInfoShort
+		}
 		return appendSearchError(c, args, err, out)
 	}
 	if err := s.Allow(s.Call.Index()); err != nil { // the search may have waited for a long time
@@ -56,6 +60,9 @@ func search(c *session, args [][]byte, out []byte) []byte {
 	}
 	return out
 }
+
+// longInfoErrorSince is the format from which FT.INFO has its longer error. No replica compares that reply, so it needs no rule.
+const longInfoErrorSince = 5
 
 // smallQuery is the size of a parsed query up to which a search needs no admission. It leaves room for a vector of 30 kB.
 const smallQuery = 128 << 10

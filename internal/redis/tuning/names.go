@@ -26,7 +26,7 @@ var Names = strings.Fields(strings.Join([]string{
 	replica-announce-ip replica-announce-port replica-announced replica-full-sync-buffer-limit replica-ignore-disk-write-errors
 	replica-ignore-maxmemory replica-lazy-flush replica-priority replica-read-only replica-serve-stale-data slave-announce-ip
 	slave-announce-port slave-ignore-maxmemory slave-lazy-flush slave-priority slave-read-only slave-serve-stale-data
-	slot-migration-max-failover-repl-bytes`,
+	repl-compression slot-migration-max-failover-repl-bytes`,
 	// Quord has its own encodings, and its own ways to free memory.
 	`active-defrag-cycle-max active-defrag-cycle-min active-defrag-cycle-us active-defrag-ignore-bytes active-defrag-max-scan-fields
 	active-defrag-threshold-lower active-defrag-threshold-upper active-expire-effort activedefrag activerehashing array-slice-size

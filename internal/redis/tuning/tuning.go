@@ -31,13 +31,13 @@ func Refusal(name, value string, scriptLimit int) string {
 	}
 	for _, p := range promises {
 		if p.names.MatchString(name) {
-			if !slices.Contains(p.kept, strings.ToLower(value)) {
+			if len(value) > maxValue || !slices.Contains(p.kept, strings.ToLower(value)) {
 				return tooMuch
 			}
 			return ""
 		}
 	}
-	return wrongKind(name, strings.ToLower(value))
+	return wrongKind(name, value)
 }
 
 // bounds has the settings whose numbers promise to remember something, with the most that Quord remembers.
