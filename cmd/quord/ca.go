@@ -49,6 +49,7 @@ func (a *app) caRotate() *cobra.Command {
 		case finish && cancel:
 			return usagef("--finish and --cancel: want one of them")
 		case finish:
+			a.mention("the old authority is dropped, and clients that trust only that one can no longer connect")
 			return a.printAuthorities(cmd, t, "QUORD.CA", "FINISH")
 		case cancel:
 			return a.printAuthorities(cmd, t, "QUORD.CA", "CANCEL")

@@ -1,8 +1,8 @@
 package main
 
 import (
+	"bufio"
 	"fmt"
-	"io"
 	"os"
 	"strings"
 	"syscall"
@@ -11,7 +11,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// onTerminal runs a command as the leader of a session with a new terminal, and returns its output. The answer is typed ahead.
+// onTerminal runs a command as the leader of a session with a new terminal, and returns its output. The answer is typed ahead, and a
+// wait is interrupted.
 func (f *fixture) onTerminal(answer string, words ...string) string {
 	keyboard, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
 	f.must(err)
@@ -28,9 +29,16 @@ func (f *fixture) onTerminal(answer string, words ...string) string {
 	f.must(screen.Close())
 	_, err = keyboard.WriteString(answer)
 	f.must(err)
-	out, _ := io.ReadAll(keyboard) // it ends with EIO when the last process has closed the terminal
-	_ = cmd.Wait()                 // the output tells the result
-	return string(out)
+	out := ""
+	for lines := bufio.NewScanner(keyboard); lines.Scan(); { // it ends with EIO when the last process has closed the terminal
+		out += lines.Text() + "\n"
+		if strings.Contains(lines.Text(), "Ctrl-C stops") {
+			_, err = keyboard.WriteString("\x03")
+			f.must(err)
+		}
+	}
+	_ = cmd.Wait() // the output tells the result
+	return out
 }
 
 // A person is asked. A script would hang at the question, although it has a terminal too.
@@ -38,20 +46,23 @@ func TestOnlyATypedCommandAsks(t *testing.T) {
 	f := newFixture(t)
 	line := f.vars.Replace("real-quord ledger add s --addr 127.0.0.1:$PORT") // no node listens there
 	for name, c := range map[string]struct {
-		words []string
-		asks  bool
+		words       []string
+		asks, waits bool
 	}{
-		"a shell with job control": {[]string{"sh", "-mc", line + "; true"}, true},
-		"with --yes":               {[]string{"sh", "-mc", line + " --yes; true"}, false},
-		"a script":                 {[]string{"sh", "-c", line + "; true"}, false},
-		"ssh -t":                   {strings.Fields(line), false},
-		"in the background":        {[]string{"sh", "-mc", line + " & wait"}, false},
-		"other input":              {[]string{"sh", "-mc", line + " </dev/null; true"}, false},
-		"errors in a file":         {[]string{"sh", "-mc", line + " 2>errors; cat errors"}, false},
+		"a shell with job control": {[]string{"sh", "-mc", line + "; true"}, true, false},
+		"with --yes":               {[]string{"sh", "-mc", line + " --yes; true"}, false, false},
+		"a script":                 {[]string{"sh", "-c", line + "; true"}, false, false},
+		"ssh -t":                   {strings.Fields(line), false, true},
+		"ssh -t with --yes":        {strings.Fields(line + " --yes"), false, false},
+		"a pipeline":               {[]string{"sh", "-mc", line + " 2>&1 | cat; true"}, false, true},
+		"a script's pipeline":      {[]string{"sh", "-c", line + " 2>&1 | cat; true"}, false, false},
+		"in the background":        {[]string{"sh", "-mc", line + " & wait"}, false, false},
+		"other input":              {[]string{"sh", "-mc", line + " </dev/null; true"}, false, true},
+		"errors in a file":         {[]string{"sh", "-mc", line + " 2>errors; cat errors"}, false, true},
 	} {
 		out := f.onTerminal("n\n", c.words...)
-		if strings.Contains(out, "Go on?") != c.asks || strings.Contains(out, "refused") == c.asks {
-			t.Errorf("%s: want a question (%t), or else an attempt:\n%s", name, c.asks, out)
+		if strings.Contains(out, "Go on?") != c.asks || strings.Contains(out, "going on in") != c.waits || strings.Contains(out, "refused") == (c.asks || c.waits) {
+			t.Errorf("%s: want a question (%t), a wait (%t), or else an attempt:\n%s", name, c.asks, c.waits, out)
 		}
 	}
 }

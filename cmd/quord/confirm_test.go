@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 )
 
 var updatePage = flag.Bool("update", false, "write the generated parts of the manual instead of comparing them")
@@ -135,5 +137,19 @@ func TestRemovalsAndANewFormatAsk(t *testing.T) {
 		if code, out := f.typed(line, "n\n"); code != exitFailed || !strings.HasSuffix(out, cost+"\nGo on? [y/N] quord: nothing was changed\n") {
 			t.Errorf("%s: exit code %d, want a question:\n%s", line, code, out)
 		}
+	}
+}
+
+// A script behind `docker exec -t` goes on by itself, and a promotion loses no time.
+func TestAnAnnouncedStepGoesOn(t *testing.T) {
+	for s, want := range map[*step]time.Duration{splitStep: 10 * time.Second, promoteStep: 0} {
+		synctest.Test(t, func(t *testing.T) {
+			var screen bytes.Buffer
+			a, began := app{screen: &screen}, time.Now()
+			err := a.confirm(t.Context(), s, func() (string, error) { return "facts", nil })
+			if err != nil || time.Since(began) != want || !strings.Contains(screen.String(), s.loss) {
+				t.Errorf("%s: %v after %v, want a wait of %v:\n%s", s.verb, err, time.Since(began), want, &screen)
+			}
+		})
 	}
 }

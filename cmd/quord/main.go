@@ -29,6 +29,7 @@ func main() {
 	abortOnCrash()
 	useLocalZone()
 	a := app{in: os.Stdin, out: os.Stdout, err: os.Stderr, environ: os.Environ(), open: openNode, atShell: typedAtShell()}
+	a.screen = watchedTerminal()
 	if isTerminal(a.out) {
 		a.out = &terminal{w: a.out}
 	}
@@ -42,7 +43,8 @@ type app struct {
 	out, err io.Writer
 	environ  []string
 	open     openFunc
-	atShell  bool // see typedAtShell
+	atShell  bool      // see typedAtShell
+	screen   io.Writer // see watchedTerminal; may be nil
 
 	overridden []string // see checkRepeated
 	yes        bool     // --yes of a step
