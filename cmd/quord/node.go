@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"log/slog"
+	"net"
 
 	"github.com/quorddb/quord/internal/front/httpd"
 	"github.com/quorddb/quord/internal/node"
@@ -32,6 +33,9 @@ func openNodeWith(ctx context.Context, cfg config.Serve, log *slog.Logger, stand
 	backup, err := backupOfNode(cfg, log)
 	if err != nil {
 		return nil, err
+	}
+	if standalone != nil && standalone.Dump != nil {
+		backup = func(ctx context.Context, _ func() net.Conn) error { return standalone.Dump.Save(ctx) }
 	}
 	b := thisBuild()
 	n, err := node.OpenWith(ctx, cfg, httpd.Build{Version: b.Version, Commit: b.Commit}, log, backup, standalone)

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -58,6 +59,8 @@ func (a *app) redisServer() *cobra.Command {
 			"or QUORD_PROTECTED_MODE=no.\n\n" +
 			"The first start imports the files of Redis in --dir, and leaves them as they are. The node keeps its own data in\n" +
 			"quord-node below that directory. `quord serve` with the same --dir lets it grow into a cluster.\n\n" +
+			"SAVE and BGSAVE write the files of Redis anew, and keep the old ones under other names. To go back to Redis, stop the\n" +
+			"server, and run the same command once with QUORD_SAVE_AND_EXIT=true.\n\n" +
 			"For tests: with QUORD_TEMPORARY=true, and neither dir nor QUORD_DIR, the node starts empty, and its data is removed at its end.",
 		Example:            "  quord redis-server --port 7000 --requirepass secret\n  quord redis-server /etc/redis/redis.conf --daemonize no",
 		DisableFlagParsing: true, DisableFlagsInUseLine: true,
@@ -71,23 +74,25 @@ func (a *app) redisServer() *cobra.Command {
 					command.RedisVersion(format.Number(registry.Format)), thisBuild().Version)
 				return err
 			}
-			return a.startStandalone(cmd.Context(), args)
+			return a.startStandalone(cmd.Context(), args, cmd.CalledAs() == "valkey-server")
 		},
 	}
 }
 
 // startStandalone reads the settings, and runs the node here or in the background.
-func (a *app) startStandalone(ctx context.Context, args []string) (err error) {
+func (a *app) startStandalone(ctx context.Context, args []string, asValkey bool) (err error) {
 	stdin := ""
 	if redisconf.ReadsStdin(args) {
 		if stdin, err = redisconf.ReadText(a.in); err != nil {
 			return usagef("the standard input: %w", err)
 		}
 	}
-	s, err := redisconf.Load(args, stdin, a.environ)
-	switch {
-	case err != nil:
+	s, err := standalone.Load(args, stdin, a.environ)
+	if err != nil {
 		return finalError{err}
+	}
+	s.Files.Valkey = s.Files.Valkey || asValkey
+	switch {
 	case standalone.MustDetach(s):
 		return standalone.Detach(ctx, stdin, a.err)
 	case s.LogFile == "":
@@ -132,6 +137,10 @@ func (a *app) runStandalone(ctx context.Context, s *redisconf.Settings, out io.W
 	for _, warning := range s.Warnings {
 		log.Warn(warning)
 	}
+	standalone.WarnOfVolume(s, log)
+	if s.SaveAndExit && !node.Exists(filepath.Join(s.Node.Dir, redisconf.NodeDir)) {
+		return fmt.Errorf("%s has no %s to save: give the same settings as to the server", s.Shown["dir"], redisconf.NodeDir)
+	}
 	dir, err := standalone.OpenDir(s.Node.Dir, s.Files)
 	if err != nil {
 		return err
@@ -139,12 +148,22 @@ func (a *app) runStandalone(ctx context.Context, s *redisconf.Settings, out io.W
 	defer dir.Close()
 	removePID := func() {}
 	defer func() { removePID() }()
-	ctx, shutdown := context.WithCancel(ctx)
+	if s.SaveAndExit {
+		return saveAndExit(ctx, s.Node, dir, log)
+	}
+	var dump *server.Dump
+	if s.Node.BackupTo == "" {
+		save := func(ctx context.Context, connect func() net.Conn) (time.Time, error) {
+			return dir.Save(ctx, connect, log)
+		}
+		dump = server.NewDump(save, dir.SavedAt(), dir.RanBefore)
+	}
+	serving, shutdown := context.WithCancel(ctx)
 	defer shutdown()
 	open := func(ctx context.Context, cfg config.Serve, log *slog.Logger) (runningNode, error) {
 		cfg.Dir = dir.Path
 		return openNodeWith(ctx, cfg, log, &node.Standalone{
-			Standalone: server.Standalone{Protected: s.Protected, Settings: s.Shown, Shutdown: shutdown},
+			Standalone: server.Standalone{Protected: s.Protected, Settings: s.Shown, Shutdown: shutdown, Dump: dump},
 			Binds:      s.Binds,
 			Prepare: func(ctx context.Context, connect func() net.Conn) error {
 				removePID = standalone.WritePID(s.PIDFile, log) // only now, because the file may be that of a server which holds the port
@@ -152,8 +171,29 @@ func (a *app) runStandalone(ctx context.Context, s *redisconf.Settings, out io.W
 			},
 		})
 	}
-	return a.runNode(ctx, s.Node, log, open, func(runningNode) {
+	err = a.runNode(serving, s.Node, log, open, func(runningNode) {
 		started()
 		standalone.Announce(s, out, log)
 	})
+	if err != nil || !dump.OwesSave() {
+		return err
+	}
+	log.Info("clients have written during SHUTDOWN SAVE, so the node saves again")
+	return saveAndExit(ctx, s.Node, dir, log)
+}
+
+// saveAndExit runs the node without clients, until it has written the files of Redis.
+func saveAndExit(ctx context.Context, cfg config.Serve, dir *standalone.Dir, log *slog.Logger) error {
+	cfg.Dir, cfg.UnixSocket, cfg.BackupTo = dir.Path, "", ""
+	if !node.Exists(cfg.Dir) {
+		return errors.New("the import had not finished, so the files of Redis have all data")
+	}
+	tuneCollector(ctx, cfg)
+	n, err := openNodeWith(ctx, cfg, log, &node.Standalone{
+		Prepare: func(ctx context.Context, connect func() net.Conn) error { return dir.Leave(ctx, connect, log) },
+	})
+	if err != nil {
+		return err
+	}
+	return closeNode(n)
 }

@@ -23,6 +23,9 @@ import (
 // are durable.
 const closeWithin = 30 * time.Second
 
+// leastMachine is the memory that a node with the least --memory needs under writes.
+const leastMachine = 128 * config.MiB
+
 func (a *app) serve() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "serve",
@@ -107,7 +110,10 @@ func (a *app) runNode(ctx context.Context, cfg config.Serve, log *slog.Logger, o
 		log.Warn("no password guards these addresses: any client that reaches them can read and change everything",
 			"open", open, "addr", cfg.Addr, "peer_addr", cfg.PeerAddr, "http_addr", cfg.HTTPAddr)
 	}
-	if cfg.Machine > 0 && cfg.Memory > cfg.Machine/2 {
+	if cfg.Machine > 0 && cfg.Machine < leastMachine {
+		log.Warn("this process may use too little memory, so the system may kill it under writes: raise the limit of its container",
+			"available", cfg.Machine.String(), "needed", leastMachine.String())
+	} else if cfg.Machine > 0 && cfg.Memory > cfg.Machine/2 {
 		log.Warn("--memory is more than half of the memory that this process may use; the process needs more than --memory, so the system may kill it",
 			"memory", cfg.Memory.String(), "available", cfg.Machine.String())
 	}

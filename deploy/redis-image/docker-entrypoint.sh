@@ -1,12 +1,16 @@
 #!/bin/sh
-# The entry point of quord:VERSION-redis. It runs any command, and prepares the volume and the user for a server.
+# The entry point of the image that replaces Redis. It runs any command, and chooses the user for a server.
 set -eu
+
+# With this, redis-server applies the variables of the images that it replaces, also behind a shell.
+export _QUORD_IMAGE=/
 
 case ${1-} in
   '' | -* | *.conf) set -- redis-server "$@" ;;
 esac
+user=999 group=999
 case ${1##*/} in
-  redis-server | valkey-server) ;;
+  redis-server | valkey-server) [ ! -d /bitnami ] || user=1001 group=0 ;;
   quord) [ "${2-}" = serve ] || exec "$@" ;;
   *) exec "$@" ;;
 esac
@@ -15,10 +19,22 @@ esac
 [ -n "${TMPDIR-}" ] || touch /tmp 2>&- || export TMPDIR=/data
 
 # Without a namespace to enter, nsenter only changes the user. Root stays if it lacks the right to that.
-as_redis='nsenter -F -S 999 -G 999'
-if [ "$(id -u)" = 0 ] && $as_redis true 2>&-; then
-  # Neither find nor chown -h follows a link. A file that is mounted read-only keeps its owner.
-  find /data/ ! -user 999 -exec chown -h 999:999 {} + || true
-  exec $as_redis "$@"
+as_user="nsenter -F -S $user -G $group"
+if [ "$(id -u)" != 0 ] || [ -n "${SKIP_DROP_PRIVS-}" ] || ! $as_user true 2>&-; then
+  exec "$@"
 fi
-exec "$@"
+[ -z "${SKIP_FIX_PERMS-}" ] || exec $as_user "$@"
+
+# The settings of redis-server name its files, so it takes them over and changes its user by itself.
+if [ "${1##*/}" != quord ]; then
+  export _QUORD_BECOME=$user:$group
+  exec "$@"
+fi
+
+# The node of `quord serve` has the whole volume, unless redis-server has made it.
+# Neither find nor chown -h follows a link. A file that is mounted read-only keeps its owner.
+node=/data/
+[ ! -d /data/quord-node ] || node=/data/quord-node
+find $node ! -user $user -exec chown -h $user:$group {} + || true
+$as_user test -x /data || chown $user:$group /data || true
+exec $as_user "$@"

@@ -91,6 +91,9 @@ func (s *Standalone) prepare(ctx context.Context, n *Node) error {
 	if s == nil {
 		return nil
 	}
+	if s.Dump != nil {
+		s.Dump.Attach(n.server.Load())
+	}
 	for {
 		ready, err := ask(ctx, n.worker, func(c *core.Core, done func(bool, error)) { done(c.Ready() == nil, nil) })
 		switch {

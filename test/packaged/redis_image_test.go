@@ -3,6 +3,7 @@
 package packaged
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"os"
@@ -23,6 +24,7 @@ func TestRedisImage(t *testing.T) {
 		args                []string
 		user, password, uid string
 		imports, readOnly   bool
+		variable            string
 		refusal             string
 	}{
 		"no command":       {args: im.Config.Cmd, uid: "999"},
@@ -30,11 +32,14 @@ func TestRedisImage(t *testing.T) {
 		"a shell":          {args: []string{"sh", "-c", `exec redis-server --requirepass "$SECRET"`}, password: "secret", uid: "0"},
 		"a given user":     {args: im.Config.Cmd, user: "1234:1234", uid: "1234"},
 		"a read-only root": {args: []string{"redis-server", "--appendonly", "yes"}, uid: "999", imports: true, readOnly: true},
+		"extra flags":      {args: im.Config.Cmd, variable: "VALKEY_EXTRA_FLAGS=--requirepass secret", password: "secret", uid: "999"},
+		"root stays":       {args: im.Config.Cmd, variable: "SKIP_DROP_PRIVS=1", uid: "0"},
+		"owners stay":      {args: im.Config.Cmd, variable: "SKIP_FIX_PERMS=1", uid: "999"},
 		"protected":        {args: []string{"redis-server", "--protected-mode", "yes"}, uid: "999", refusal: "DENIED"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNetworkOf(t, im)
-			c := n.add("redis", service.args, []string{"SECRET=secret", "QUORD_MEMORY=64MiB"})
+			c := n.add("redis", service.args, []string{cmp.Or(service.variable, "SECRET=secret"), "QUORD_MEMORY=64MiB"})
 			c.user = service.user
 			data := c.root + "/data"
 			must(t, os.Symlink("/etc/passwd", data+"/link"))

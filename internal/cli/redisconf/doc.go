@@ -9,5 +9,7 @@
 //
 // Any other name is an error, because it may be a mistyped protection. Errors name the line, and show no password.
 //
+// In the image, variables and files at fixed paths add directives to the list (image.go, bitnami.go).
+//
 // The package reads files, and changes nothing. It starts no goroutine.
 package redisconf

@@ -21,9 +21,10 @@ const (
 
 // directive is a line of redis.conf, or an option with its values.
 type directive struct {
-	name   string // in lower case
-	values []string
-	where  string // for errors
+	name    string // in lower case
+	values  []string
+	where   string // for errors
+	ofImage bool   // it comes from a variable or a file of an image (image.go)
 }
 
 const commandLine = "the command line"
@@ -39,6 +40,7 @@ func (d directive) errorf(format string, args ...any) error {
 type reader struct {
 	dir          string // where relative paths begin: Redis changes its working directory at each dir
 	hasDir       bool   // dir is not just the working directory
+	ofImage      bool   // for the next directives
 	list         []directive
 	files, depth int
 }
@@ -92,11 +94,11 @@ func (r *reader) read(args []string, stdin string) error {
 	if err := r.readLines(stdin, "the standard input"); err != nil {
 		return err
 	}
-	return r.readOptions(args)
+	return r.readOptions(args, commandLine)
 }
 
 // readOptions reads arguments such as --port 7000, or "--port 7000" as one. The first value of an option may begin with two dashes.
-func (r *reader) readOptions(args []string) error {
+func (r *reader) readOptions(args []string, where string) error {
 	for len(args) > 0 {
 		option, isOption := strings.CutPrefix(args[0], "--")
 		words, err := split(option)
@@ -104,13 +106,13 @@ func (r *reader) readOptions(args []string) error {
 			err = errors.New("want the path of a redis.conf first, or options with two dashes such as --port 7000")
 		}
 		if err != nil {
-			return fmt.Errorf("%s: %w", commandLine, err)
+			return fmt.Errorf("%s: %w", where, err)
 		}
 		needsValue := !strings.EqualFold(option, "save") && !strings.EqualFold(option, "sentinel")
 		for args = args[1:]; len(args) > 0 && (needsValue && len(words) == 1 || !strings.HasPrefix(args[0], "--")); args = args[1:] {
 			words = append(words, args[0])
 		}
-		if err := r.add(words, commandLine); err != nil {
+		if err := r.add(words, where); err != nil {
 			return err
 		}
 	}
@@ -141,7 +143,7 @@ func (r *reader) readLines(text, source string) error {
 }
 
 func (r *reader) add(words []string, where string) error {
-	d := directive{name: strings.ToLower(words[0]), values: words[1:], where: where}
+	d := directive{name: strings.ToLower(words[0]), values: words[1:], where: where, ofImage: r.ofImage}
 	d.name = cmp.Or(aliases[d.name], d.name)
 	switch {
 	case d.name != "dir" && d.name != "include":

@@ -23,6 +23,14 @@ type Settings struct {
 	Node config.Serve
 	// Temporary puts a new directory in the place of Node.Dir, for this run alone.
 	Temporary bool
+	// SaveAndExit makes the node write the files of Redis instead of serving clients.
+	SaveAndExit bool
+	// Volumes has the directories in which an image keeps data. It is empty outside of the image.
+	Volumes []string
+	// MakeDir is "", or a directory that the replaced image has, and that a new volume lacks.
+	MakeDir string
+	// OfImage has the names of the settings that come from the variables or files of an image. Format 5 has ignored those.
+	OfImage map[string]bool
 	// WorkDir, unless it is "", must become the working directory. The path of the Unix socket is too long from the present one.
 	WorkDir string
 	// Binds are the TCP addresses for clients.
@@ -53,6 +61,10 @@ type Files struct {
 	RDB, AOF, AOFDir string
 	// LoadTruncated accepts an append-only file whose end is cut off.
 	LoadTruncated bool
+	// Valkey is set if the replaced server is known to be Valkey.
+	Valkey bool
+	// OfImage is set if one of the names comes from the settings of an image.
+	OfImage bool
 }
 
 // loader translates directives into Settings.
@@ -66,6 +78,7 @@ type loader struct {
 	socket     string // as it is given
 	userLines  []directive
 	supervised bool
+	disabled   []string // commands that no user may send
 }
 
 // maxErrors bounds the errors that Load returns. A file with more is probably no redis.conf.
@@ -78,7 +91,7 @@ const maxErrors = 20
 func Load(args []string, stdin string, environ []string) (*Settings, error) {
 	l := &loader{
 		Settings: Settings{
-			Protected: true, Parameters: map[string]string{},
+			Protected: true, Parameters: map[string]string{}, OfImage: map[string]bool{},
 			Files: Files{RDB: "dump.rdb", AOF: "appendonly.aof", AOFDir: "appendonlydir", LoadTruncated: true},
 		},
 		reader: reader{dir: cmp.Or(variable(environ, "QUORD_DIR"), "."), hasDir: variable(environ, "QUORD_DIR") != ""},
@@ -89,12 +102,19 @@ func Load(args []string, stdin string, environ []string) (*Settings, error) {
 			return nil, fmt.Errorf("%s %q: %w", config.ProtectedName, mode, err)
 		}
 	}
-	if err := l.read(args, stdin); err != nil {
+	var err error
+	if variable(environ, ImageVariable) == "" {
+		err = l.read(args, stdin)
+	} else {
+		l.Volumes = []string{filepath.Join(variable(environ, ImageVariable), "data"), l.dir}
+		err = l.readInImage(args, stdin, environ)
+	}
+	if err != nil {
 		return nil, err
 	}
 	last := map[string]int{}
 	for i, d := range l.list {
-		last[d.name] = i
+		last[d.name], l.OfImage[d.name] = i, d.ofImage
 	}
 	var errs []error
 	for i, d := range l.list {
@@ -131,6 +151,8 @@ func variable(environ []string, name string) (value string) {
 func (l *loader) apply(d directive) (err error) {
 	value := strings.Join(d.values, " ")
 	switch advice := refusal(d.name, value); {
+	case advice != "" && d.ofImage && node.Exists(filepath.Join(l.dir, NodeDir)): // it may have run with this setting, and must start again
+		l.Warnings = append(l.Warnings, d.errorf("this setting is NOT in force: %s", advice).Error())
 	case advice != "":
 		err = errors.New(advice)
 	case d.name == "user":
@@ -184,6 +206,14 @@ func (l *loader) complete(environ []string) (err error) {
 		return fmt.Errorf("%s %q: want true or false", config.TemporaryName, variable(environ, config.TemporaryName))
 	}
 	l.Temporary = temporary && !l.hasDir
+	l.SaveAndExit, err = strconv.ParseBool(cmp.Or(variable(environ, config.SaveAndExitName), "false"))
+	if err != nil {
+		return fmt.Errorf("%s %q: want true or false", config.SaveAndExitName, variable(environ, config.SaveAndExitName))
+	}
+	if l.SaveAndExit { // its user waits for the outcome
+		l.Daemonize, l.LogFile, l.Warnings, l.Ignored = false, "", nil, nil
+	}
+	l.Files.OfImage = l.OfImage["dbfilename"] || l.OfImage["appendfilename"] || l.OfImage["appenddirname"]
 	dir, err := filepath.Abs(l.dir)
 	if err == nil && len(l.Node.UnixSocket) > node.MaxSocketPath && l.socket != "" && !filepath.IsAbs(l.socket) {
 		err = l.enter(dir)
@@ -192,6 +222,7 @@ func (l *loader) complete(environ []string) (err error) {
 		"dir": dir, "port": l.port, "bind": strings.Join(l.hosts, " "), "protected-mode": map[bool]string{true: "yes", false: "no"}[l.Protected],
 		"unixsocket": l.Node.UnixSocket, "unixsocketperm": fmt.Sprintf("%o", l.Node.UnixSocketPerm),
 		"aclfile": l.aclFile, "logfile": l.LogFile, "pidfile": l.PIDFile,
+		"dbfilename": l.Files.RDB, "appendfilename": l.Files.AOF, "appenddirname": l.Files.AOFDir,
 	}
 	return err
 }
@@ -245,7 +276,7 @@ var applied = map[string]func(l *loader, value string) error{
 	},
 
 	"appendonly": func(l *loader, v string) error {
-		l.Ignored = append(l.Ignored, "appendonly") // it only chooses the files of an import
+		l.Ignored = append(l.Ignored, "appendonly") // it only chooses the files of an import and a save
 		return choose(&l.Files.AppendOnly, v, yesOrNo)
 	},
 	"dbfilename":     func(l *loader, v string) error { return setFileName(&l.Files.RDB, v) },

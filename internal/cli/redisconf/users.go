@@ -41,6 +41,12 @@ func (l *loader) loadUsers() error {
 	}
 	reachable := slices.ContainsFunc(l.Binds, func(b node.Bind) bool { return !config.IsLoopback(b.Addr) })
 	for _, u := range users {
+		for _, name := range l.disabled {
+			u.User, err = u.With([]string{"-" + name}, auth.HashLike)
+			if err != nil {
+				return fmt.Errorf("DISABLE_COMMANDS: %.64q is no command", name)
+			}
+		}
 		l.Users += u.Line() + "\n"
 		switch name := strings.Trim(strconv.Quote(u.Name), `"`); {
 		case !reachable || !u.Enabled || !u.NoPassword:

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	nodeDir       = "quord-node"
+	nodeDir       = redisconf.NodeDir
 	importingFile = "importing"
 	importedFile  = "imported"
 	namesFile     = "file-names"
@@ -29,6 +29,8 @@ const (
 // Dir is the locked directory of a node.
 type Dir struct {
 	Path string
+	// RanBefore is false for a new node.
+	RanBefore bool
 
 	redis   redisDir
 	lock    *os.File // the directory itself
@@ -59,7 +61,9 @@ func OpenDir(path string, files redisconf.Files) (_ *Dir, err error) {
 		err = d.planImport()
 	}
 	if err == nil {
-		err = d.claim()
+		d.RanBefore = node.Exists(d.Path)
+		d.removeDrafts()
+		err = errors.Join(d.claim(), d.checkNotLeft())
 	}
 	if err == nil {
 		err = syncPath(path)
@@ -138,7 +142,7 @@ func (d *Dir) claim() error {
 	switch {
 	case err != nil:
 		return fmt.Errorf("read %s: %w. The node starts without this file", path, err)
-	case first != second:
+	case first != second && !now.OfImage: // format 5 has recorded other names
 		return fmt.Errorf("%s has the keys of the server with the file %q, and this one has %q: give each server a dir of its own, "+
 			"and move its files there. If it is the same server, delete %s", d.Path, first, second, path)
 	}

@@ -1,15 +1,19 @@
-// Package standalone does the work around a node that runs in the place of redis-server: it imports the data of Redis, applies the
-// settings, and behaves towards scripts and service managers as Redis does.
+// Package standalone does the work around a node that runs in the place of redis-server: it imports and saves the data of Redis,
+// applies the settings, and behaves towards scripts and service managers as Redis does.
 //
 // # The directory
 //
-// The node lies below the directory of Redis, whose files are only read:
+// The node lies below the directory of Redis:
 //
-//	dump.rdb, appendonlydir/   the files of Redis
+//	dump.rdb, appendonlydir/   the files of Redis, or of the latest save
+//	NAME.before-quord          a file of Redis that a save has renamed
+//	quord-saving               the draft of a save
 //	quord-node/                the node
 //	quord-node/importing       the list of the files of Redis, while the import is incomplete
 //	quord-node/imported        the same file afterwards
 //	quord-node/file-names      the settings that have named the files of Redis at the first start, as one line (namesLine)
+//	quord-node/saved           the mark of the latest save (markFormat); while a save renames files, also those of the files before it
+//	quord-node/left            an empty file, from a last save for Redis until the next start
 //
 // The list has a line for each file with data: its quoted name, its size in bytes, and its time of modification in nanoseconds since 1970.
 //
@@ -19,9 +23,10 @@
 //     file holds no write of a client, and the next start deletes it.
 //   - An import is complete only if the files of Redis still match the list at its end.
 //   - The node has bound its addresses before the import begins. So a Redis that still serves there stops the start.
+//   - A save replaces only a file whose mark is recorded. It records its own mark before the file gets its name.
 //   - Every start stores all users and all parameters that the settings can name. Nothing of earlier settings remains.
 //
 // # Concurrency
 //
-// A lock on quord-node keeps other processes out. Only the timer of AskForTime runs on another goroutine.
+// A lock on quord-node keeps other processes out. Only Save and the timer of AskForTime run on other goroutines.
 package standalone

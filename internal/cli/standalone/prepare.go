@@ -10,12 +10,14 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/migrate"
 	"github.com/quorddb/quord/internal/cli/redisconf"
+	"github.com/quorddb/quord/internal/redis/eviction"
 	"github.com/quorddb/quord/internal/redis/record"
 )
 
@@ -32,8 +34,14 @@ func (d *Dir) Prepare(ctx context.Context, s *redisconf.Settings, connect func()
 	} else {
 		err = d.checkNewFiles(func() bool { return isEmpty(ctx, c) }, log)
 	}
+	if err == nil && d.RanBefore {
+		err = keepKeys(ctx, c, s, log)
+	}
 	if err == nil {
 		err = applySettings(ctx, c, s)
+	}
+	if err == nil {
+		err = os.RemoveAll(filepath.Join(d.Path, leftFile))
 	}
 	switch {
 	case ctx.Err() != nil:
@@ -69,7 +77,7 @@ func (d *Dir) importData(ctx context.Context, login client.Login, log *slog.Logg
 	if omitted := p.OmittedIndexes(); len(omitted) > 0 { // the keys are whole, and libraries create a missing index themselves
 		log.Warn("searches in the omitted indexes fail until FT.CREATE defines them again", "count", len(omitted))
 	}
-	log.Info("imported the data of Redis; its files stay as they are, and get no further writes",
+	log.Info("imported the data of Redis; its files get no further writes, until a SAVE",
 		"keys", p.Copied(), "expired", p.Expired, "libraries", p.Libraries, "indexes", p.Indexes,
 		"took", time.Since(began).Round(time.Millisecond))
 	return nil
@@ -85,7 +93,7 @@ func (d *Dir) checkNewFiles(nodeIsEmpty func() bool, log *slog.Logger) error {
 	if err := d.redis.checkReadable(); err != nil && nodeIsEmpty() {
 		return err
 	}
-	files := d.redis.changedSince(string(listing))
+	files := slices.DeleteFunc(d.redis.changedSince(string(listing)), d.isOwn)
 	if len(files) == 0 {
 		return nil
 	}
@@ -107,6 +115,39 @@ func isEmpty(ctx context.Context, c *client.Client) bool {
 		}
 	}
 	return true
+}
+
+// keepKeys takes a limit out of the settings if it comes from the image, is new to the node, and would evict keys. The node may have grown
+// under a version that ignored the limit.
+func keepKeys(ctx context.Context, c *client.Client, s *redisconf.Settings, log *slog.Logger) error {
+	const limitName, policyName = "maxmemory", "maxmemory-policy"
+	limit, _ := eviction.ParseLimit(s.Parameters[limitName])
+	if !s.OfImage[limitName] && !s.OfImage[policyName] || limit == 0 || eviction.SettingsOf(s.Parameters).Order == eviction.Never {
+		return nil
+	}
+	reply, err := c.Do(ctx, "INFO", "memory")
+	if err != nil {
+		return fmt.Errorf("read the size of the data: %w", err)
+	}
+	field := func(name string) string {
+		_, rest, _ := strings.Cut(fmt.Sprint(reply), "\n"+name+":")
+		value, _, _ := strings.Cut(rest, "\r")
+		return value
+	}
+	stored := map[string]string{limitName: field("maxmemory"), policyName: field("maxmemory_policy")}
+	used, known := eviction.ParseLimit(field("used_memory_dataset"))
+	unchanged := stored[limitName] == strconv.FormatUint(limit, 10) && strings.EqualFold(stored[policyName], s.Parameters[policyName])
+	if unchanged || known && used <= limit {
+		return nil
+	}
+	log.Warn("the limit from the settings of the image is not applied, because it would evict keys: to apply it, move it to the command",
+		"maxmemory", limit, "maxmemory_policy", s.Parameters[policyName], "data_bytes", used)
+	for name, value := range stored {
+		if s.OfImage[name] {
+			s.Parameters[name] = value
+		}
+	}
+	return nil
 }
 
 // applySettings replaces the users and the parameters, and takes the work of the start out of the statistics.

@@ -173,11 +173,11 @@ func (p *infoText) writePersistence() {
 	if took, running := p.srv.cfg.Saver.Running(); running { // first, so that an ended backup is in lastSave
 		saving, savingFor = 1, int64(took.Seconds())
 	}
-	status, save := "ok", p.srv.params.Load().lastSave()
+	status, save := "ok", p.srv.lastSave()
 	if f.Fault != "" {
 		status = "err"
 	}
-	p.lines("loading", 0, "async_loading", 0, "rdb_changes_since_last_save", 0, "rdb_bgsave_in_progress", saving,
+	p.lines("loading", 0, "async_loading", 0, "rdb_changes_since_last_save", save.changes, "rdb_bgsave_in_progress", saving,
 		"rdb_last_save_time", save.at, "rdb_last_bgsave_status", save.status, "rdb_last_bgsave_time_sec", save.seconds,
 		"rdb_current_bgsave_time_sec", savingFor, "aof_enabled", 1, "aof_rewrite_in_progress", 0, "aof_rewrite_scheduled", 0,
 		"aof_last_rewrite_time_sec", -1, "aof_current_rewrite_time_sec", -1, "aof_last_bgrewrite_status", "ok",

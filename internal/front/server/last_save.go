@@ -7,6 +7,7 @@ type lastSave struct {
 	at      int64 // Unix time; 0 if there was none
 	seconds int64 // that it took; -1 if there was none
 	status  string
+	changes uint64 // writes since then; only a Dump counts them
 }
 
 func (p *parameters) lastSave() lastSave {
@@ -21,12 +22,12 @@ func (p *parameters) lastSave() lastSave {
 }
 
 func (c *session) lastSave(_ [][]byte, out []byte) []byte {
-	return resp.AppendInt(out, c.srv.params.Load().lastSave().at)
+	return resp.AppendInt(out, c.srv.lastSave().at)
 }
 
 // save implements SAVE. Only this client waits for the backup.
 func save(c *session, _ [][]byte, out []byte) []byte {
-	backup, err := c.srv.cfg.Saver.Begin(c.srv.params.Load().lastSave().at)
+	backup, err := c.srv.cfg.Saver.Begin(c.srv.lastSave().at)
 	if err == nil {
 		err = backup.Wait(c.srv.stopping)
 	}
@@ -47,7 +48,7 @@ func bgSave(c *session, args [][]byte, out []byte) []byte {
 	case len(args) > 2 || len(args) == 2 && !is(args[1], "schedule"):
 		return resp.AppendError(out, errSyntax)
 	}
-	if _, err := c.srv.cfg.Saver.Begin(c.srv.params.Load().lastSave().at); err != nil {
+	if _, err := c.srv.cfg.Saver.Begin(c.srv.lastSave().at); err != nil {
 		return resp.AppendError(out, "ERR "+err.Error())
 	}
 	return resp.AppendSimple(out, "Background saving started")

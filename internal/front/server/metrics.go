@@ -217,9 +217,11 @@ func (s *Server) resetStats() {
 		e.failed.reset()
 		e.rejected.Store(0)
 	}
-	for _, e := range s.table {
-		reset(e)
-	}
+	s.dump().keepWrites(func() {
+		for _, e := range s.table {
+			reset(e)
+		}
+	})
 	reset(s.unknown)
 	s.errors.reset()
 	s.users.Refusals.ResetCounts()

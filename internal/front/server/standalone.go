@@ -21,6 +21,8 @@ type Standalone struct {
 	Settings map[string]string
 	// Shutdown begins to stop the node. It must not wait.
 	Shutdown func()
+	// Dump is nil if SAVE and BGSAVE write no RDB file.
+	Dump *Dump
 }
 
 const errProtected = "DENIED Quord runs in protected mode and has no password, so it accepts only clients on its own machine. " +
@@ -50,11 +52,20 @@ func (s *Standalone) isShutdown(args [][]byte) bool {
 	return s != nil && strings.EqualFold(string(args[0]), "shutdown")
 }
 
-// shutdown executes SHUTDOWN, the last command of the batch. As in Redis, success has no reply. The options change nothing, because
+// shutdown executes SHUTDOWN, the last command of the batch. As in Redis, success has no reply. Only the option SAVE saves, because
 // every write is on disk.
 func (s *Standalone) shutdown(c *session, b *batch, args [][]byte) {
 	b.inline = b.inline[:b.mark]
 	k, problem := c.finishEarlier(b), checkShutdown(c, args[1:])
+	has := func(option string) bool {
+		return slices.ContainsFunc(args[1:], func(a []byte) bool { return is(a, option) })
+	}
+	if problem == "" && s.Dump != nil && has("save") {
+		c.task.Leave()
+		if err := s.Dump.saveForShutdown(); err != nil && !has("force") {
+			problem = "ERR Errors trying to SHUTDOWN. Check logs."
+		}
+	}
 	if problem == "" {
 		c.srv.cfg.Log.Warn("a client has sent SHUTDOWN", "client", c.addr, "user", c.rights.name())
 		if log := c.srv.cfg.Audit; log != nil {
@@ -105,7 +116,7 @@ func allowsShutdown(s acl.Selector) (allowed bool) {
 // setupAddr is the address of the connections of ConnectSetup.
 const setupAddr = browserAddr("setup")
 
-// ConnectSetup returns a connection within the process that has all rights, for the work before the first client. Config.MaxClients
+// ConnectSetup returns a connection within the process that has all rights, for the start and for saves. Config.MaxClients
 // does not refuse it. The caller must close it.
 func (s *Server) ConnectSetup() net.Conn {
 	return (&Visitor{srv: s, account: users.Rescuer(), client: setupAddr}).Connect()

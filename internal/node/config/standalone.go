@@ -11,8 +11,9 @@ import (
 
 // These variables of redis-server are no settings of a node.
 const (
-	TemporaryName = "QUORD_TEMPORARY"
-	ProtectedName = "QUORD_PROTECTED_MODE"
+	TemporaryName   = "QUORD_TEMPORARY"
+	ProtectedName   = "QUORD_PROTECTED_MODE"
+	SaveAndExitName = "QUORD_SAVE_AND_EXIT"
 )
 
 // LoadStandalone is like Load for a node in the place of redis-server. values has the settings that follow from those of Redis, by the

@@ -12,6 +12,22 @@ const withOptions, withExpansion, oldExpansion = 2, 4, 2
 // AppendPayload appends the payload of DUMP. read returns some of the filter's bytes, which are needed only until its next call.
 func (f *Filter) AppendPayload(dst []byte, read func(offset, size uint64) []byte) []byte {
 	w := rdb.BeginModule(dst, rdb.BloomType, withExpansion)
+	f.writeItems(w, func(offset, size uint64) { w.Text(read(offset, size)) })
+	return w.End()
+}
+
+// WriteKey writes a key with the filter to a file. write must pass some of the filter's bytes to file.Bytes. It is called in their order.
+func (f *Filter) WriteKey(file *rdb.FileWriter, key rdb.Record, write func(offset, size uint64)) {
+	file.Module(key, rdb.BloomType, withExpansion, func(w *rdb.ModuleWriter) {
+		f.writeItems(w, func(offset, size uint64) {
+			file.BeginModuleText(w, size)
+			write(offset, size)
+		})
+	})
+}
+
+// writeItems writes the items of the filter. text writes the one with the bytes of a layer.
+func (f *Filter) writeItems(w *rdb.ModuleWriter, text func(offset, size uint64)) {
 	for _, n := range [...]uint64{f.Items(), uint64(len(f.Layers)), uint64(f.options), uint64(f.Expansion)} {
 		w.Unsigned(n)
 	}
@@ -23,11 +39,10 @@ func (f *Filter) AppendPayload(dst []byte, read func(offset, size uint64) []byte
 		w.Double(l.bitsPerItem)
 		w.Unsigned(8 * l.Bytes)
 		w.Unsigned(uint64(l.power))
-		w.Text(read(offset, l.Bytes))
+		text(offset, l.Bytes)
 		w.Unsigned(l.Items)
 		offset += l.Bytes
 	}
-	return w.End()
 }
 
 // ReadPayload returns the filter in a payload, and the bytes of each layer. Its errors are those of ParseHeader.

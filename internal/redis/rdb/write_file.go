@@ -44,6 +44,24 @@ func NewFileWriter(w io.Writer, d Dialect) *FileWriter {
 	return &FileWriter{dialect: d, w: w, buffer: header, database: -1}
 }
 
+// Aux writes an auxiliary field.
+func (f *FileWriter) Aux(name, value string) {
+	f.write(appendText(appendText(append(f.buffer, recordAux), []byte(name)), []byte(value)))
+}
+
+// FirstAux returns the auxiliary field with which a file begins. Both results are empty if these bytes of the file have none.
+func FirstAux(b []byte) (name, value string) {
+	if !IsFile(b) || len(b) == headerSize || b[headerSize] != recordAux {
+		return "", ""
+	}
+	r := reader{b: b[headerSize+1:], left: len(b)}
+	name, value = string(r.name()), string(r.name())
+	if r.err != nil {
+		return "", ""
+	}
+	return name, value
+}
+
 // Library writes a library of functions.
 func (f *FileWriter) Library(code []byte) { f.write(appendText(append(f.buffer, typeLibrary), code)) }
 

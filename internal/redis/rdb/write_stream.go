@@ -35,7 +35,7 @@ func AppendStreamUpTo(most int, dst []byte, s *StreamInfo, entries iter.Seq[Stre
 			first = e.ID
 		}
 		length++
-		if n.entries == nodeEntries || len(n.body) > nodeBytes {
+		if n.isFull() {
 			dst = n.appendTo(dst)
 			nodes.n++
 		}
@@ -49,6 +49,15 @@ func AppendStreamUpTo(most int, dst []byte, s *StreamInfo, entries iter.Seq[Stre
 		nodes.n++
 	}
 	nodes.end(dst)
+	dst = s.appendTo(dst, encoding, first, length)
+	if encoding == typeStream2 {
+		return seal(dst, start, writtenVersion)
+	}
+	return seal(cmp.Or(s.Producers, NewProducers()).appendTo(dst), start, Redis88)
+}
+
+// appendTo appends the counters and the groups, which follow the nodes.
+func (s *StreamInfo) appendTo(dst []byte, encoding byte, first StreamID, length uint64) []byte {
 	dst = appendLength(dst, length)
 	dst = appendStreamID(dst, s.Last)
 	dst = appendStreamID(dst, first)
@@ -58,10 +67,7 @@ func AppendStreamUpTo(most int, dst []byte, s *StreamInfo, entries iter.Seq[Stre
 	for i := range s.Groups {
 		dst = s.Groups[i].appendTo(dst, encoding)
 	}
-	if encoding == typeStream2 {
-		return seal(dst, start, writtenVersion)
-	}
-	return seal(cmp.Or(s.Producers, NewProducers()).appendTo(dst), start, Redis88)
+	return dst
 }
 
 // PlainPayload turns the payload of a stream of Redis 8.8 into one that Redis 7.0 reads (see StreamInfo.Plain), and returns any other
@@ -152,6 +158,8 @@ type nodeWriter struct {
 	body    []byte // the entries, as elements of a listpack
 	pieces  int    // their number
 }
+
+func (n *nodeWriter) isFull() bool { return n.entries == nodeEntries || len(n.body) > nodeBytes }
 
 // add adds an entry. The first one is also the master entry.
 func (n *nodeWriter) add(e StreamEntry) {

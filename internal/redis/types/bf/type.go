@@ -85,6 +85,11 @@ func nextPart(v eval.View, key []byte, r *record.Record, b *parts.Builder, at *[
 	return last
 }
 
+// PieceOf returns the bytes in a text of a part, and their offset in the filter. The text must be well-formed, and not the header.
+func PieceOf(text []byte) (offset uint64, piece []byte) {
+	return uint64(binary.BigEndian.Uint32(text)) * pieceSize, text[pieceKeySize:]
+}
+
 const errPart = "ERR the part of the Bloom filter is malformed"
 
 func addPart(v eval.View, key []byte, p *parts.Part) (problem string) {
@@ -105,7 +110,7 @@ func addPart(v eval.View, key []byte, p *parts.Part) (problem string) {
 		if len(text) <= pieceKeySize || len(text) > pieceKeySize+pieceSize {
 			return errPart
 		}
-		offset, piece := uint64(binary.BigEndian.Uint32(text))*pieceSize, text[pieceKeySize:]
+		offset, piece := PieceOf(text)
 		if offset+uint64(len(piece)) > size {
 			return errPart
 		}

@@ -1,0 +1,105 @@
+package rdbsave
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/quorddb/quord/internal/redis/parts"
+	"github.com/quorddb/quord/internal/redis/rdb"
+)
+
+// Output takes the bytes of a file.
+type Output interface {
+	io.Writer
+	// Reset discards all bytes so far.
+	Reset() error
+}
+
+// Summary describes a file.
+type Summary struct {
+	Keys    int64
+	Dialect rdb.Dialect
+	// LacksIndexes and LacksProducers are set if the node has search indexes, or streams with idempotent producers.
+	LacksIndexes, LacksProducers bool
+}
+
+// errFieldExpires ends a file of the dialect rdb.Common.
+var errFieldExpires = errors.New("a field of a hash expires")
+
+// markField is the name of the file's first auxiliary field. Redis ignores it.
+const markField = "quord-save"
+
+// MarkOf returns the mark that Write has given to the file with this beginning, or "" for any other file.
+func MarkOf(beginning []byte) string {
+	if name, value := rdb.FirstAux(beginning); name == markField {
+		return value
+	}
+	return ""
+}
+
+// Write writes all keys and libraries. The file has the dialect later only if fields of hashes expire.
+func (c *Cut) Write(ctx context.Context, out Output, mark string, later rdb.Dialect) (Summary, error) {
+	s, err := c.write(ctx, out, mark, rdb.Common)
+	if !errors.Is(err, errFieldExpires) {
+		return s, err
+	}
+	if err := out.Reset(); err != nil {
+		return s, err
+	}
+	return c.write(ctx, out, mark, later)
+}
+
+func (c *Cut) write(ctx context.Context, out io.Writer, mark string, d rdb.Dialect) (Summary, error) {
+	f := &file{FileWriter: rdb.NewFileWriter(out, d), Summary: Summary{Dialect: d}, libraries: map[string]bool{}}
+	f.Aux(markField, mark)
+	for _, t := range c.tablets {
+		read := func(at parts.Cursor) ([]byte, parts.Cursor, error) {
+			if err := f.Err(); err != nil { // also within a large value
+				return nil, at, err
+			}
+			return c.readPage(ctx, t, at)
+		}
+		if err := f.addTablet(position{read: read}); err != nil {
+			return f.Summary, cmp.Or(f.Err(), err)
+		}
+	}
+	return f.Summary, f.Close()
+}
+
+// file is a file that is being written.
+type file struct {
+	*rdb.FileWriter
+	Summary
+	libraries map[string]bool // Redis refuses a file that has one twice
+}
+
+func (f *file) addTablet(at position) error {
+	for {
+		item, err := at.next()
+		if err != nil || item.Kind == 0 {
+			return err
+		}
+		switch item.Kind {
+		case parts.KeyItem:
+			v, err := openValue(item, at)
+			if err == nil {
+				err = f.addValue(v)
+			}
+			if err = cmp.Or(v.err, err); err != nil {
+				return fmt.Errorf("key %.100q: %w", v.key.Key, err)
+			}
+			at = v.end
+			f.Keys++
+		case parts.LibraryItem:
+			if !f.libraries[string(item.Body)] {
+				f.libraries[string(item.Body)] = true
+				f.Library(item.Body)
+			}
+		case parts.IndexesItem:
+			f.LacksIndexes = true
+		}
+	}
+}

@@ -1,0 +1,227 @@
+package rdbsave
+
+import (
+	"bytes"
+	"errors"
+	"iter"
+	"slices"
+
+	"github.com/quorddb/quord/internal/redis/bloom"
+	"github.com/quorddb/quord/internal/redis/collection"
+	"github.com/quorddb/quord/internal/redis/jsondump"
+	"github.com/quorddb/quord/internal/redis/parts"
+	"github.com/quorddb/quord/internal/redis/rdb"
+	"github.com/quorddb/quord/internal/redis/types/bf"
+)
+
+// value is a key whose parts can be read several times.
+type value struct {
+	key    rdb.Record
+	first  parts.Part
+	second position // after the first part
+	end    position // after the last part, once that has been read
+	err    error    // of reading
+}
+
+var errMissingPart = errors.New("a part of its value is missing")
+
+// openValue returns the value that begins with an item. The result is never nil.
+func openValue(item parts.Item, after position) (*value, error) {
+	k, first, err := partOf(item, 0)
+	key := rdb.Record{Database: int(k.Database), Key: k.Name, ExpireAt: first.ExpireAt}
+	return &value{key: key, first: first, second: after, end: after}, err
+}
+
+// partOf decodes an item, which must be the part with this number.
+func partOf(item parts.Item, number uint64) (k parts.Key, p parts.Part, err error) {
+	if item.Kind != parts.KeyItem {
+		return k, p, errMissingPart
+	}
+	k, err = item.Key()
+	if err == nil {
+		p, err = parts.Parse(k.Part)
+	}
+	if err == nil && p.Number != number {
+		err = errMissingPart
+	}
+	return k, p, err
+}
+
+// parts yields the parts from the first one on. After an error it yields no more, and err is set.
+func (v *value) parts(yield func(parts.Part) bool) {
+	for at, p := v.second, v.first; v.err == nil; {
+		if p.Last {
+			v.end = at
+		}
+		if !yield(p) || p.Last {
+			return
+		}
+		var item parts.Item
+		item, v.err = at.next()
+		if v.err == nil {
+			_, p, v.err = partOf(item, p.Number+1)
+		}
+	}
+}
+
+// texts yields the Texts of all parts.
+func (v *value) texts(yield func([]byte) bool) {
+	for p := range v.parts {
+		for _, text := range p.Texts {
+			if !yield(text) {
+				return
+			}
+		}
+	}
+}
+
+var collections = map[parts.Type]rdb.Kind{parts.List: rdb.List, parts.Set: rdb.Set, parts.SortedSet: rdb.SortedSet, parts.Hash: rdb.Hash}
+
+func (f *file) addValue(v *value) error {
+	switch t := v.first.Type; t {
+	case parts.String:
+		f.addString(v)
+	case parts.List, parts.Set, parts.SortedSet, parts.Hash:
+		v.key.Kind = collections[t]
+		return f.addCollection(v)
+	case parts.Stream:
+		f.addStream(v)
+	case parts.JSON:
+		f.Payload(v.key, jsondump.Append(nil, v.first.Texts[0]))
+	case parts.Bloom:
+		return f.addFilter(v)
+	default:
+		return t.Unknown()
+	}
+	return nil
+}
+
+func (f *file) addString(v *value) {
+	var length int64
+	for text := range v.texts {
+		length += int64(len(text))
+	}
+	f.BeginString(v.key, length)
+	for text := range v.texts {
+		f.Bytes(text)
+	}
+}
+
+func (f *file) addCollection(v *value) error {
+	length, expiring := int64(0), false
+	for p := range v.parts {
+		length += int64(len(p.Texts) + len(p.Members) + len(p.Fields))
+		expiring = expiring || slices.ContainsFunc(p.Fields, func(f collection.Field) bool { return f.ExpireAt != 0 })
+	}
+	switch {
+	case !expiring:
+		f.Begin(v.key, length)
+	case f.Dialect == rdb.Common:
+		return errFieldExpires
+	default:
+		f.BeginExpiring(v.key, length)
+	}
+	for p := range v.parts {
+		for _, text := range p.Texts {
+			f.Text(text)
+		}
+		for _, m := range p.Members {
+			f.Text(m.Member)
+			f.Score(m.Score)
+		}
+		for _, field := range p.Fields {
+			if expiring {
+				f.Field(rdb.Field{Name: field.Name, Value: field.Value, ExpireAt: field.ExpireAt})
+			} else {
+				f.Text(field.Name)
+				f.Text(field.Value)
+			}
+		}
+	}
+	return nil
+}
+
+func streamID(id collection.StreamID) rdb.StreamID {
+	return rdb.StreamID{Time: id.Time, Number: id.Seq}
+}
+
+func (f *file) addStream(v *value) {
+	var s streamState
+	for p := range v.parts {
+		for _, g := range p.Groups {
+			s.addGroup(g)
+		}
+		if c := p.Counters; c != nil {
+			s.Last, s.Deleted, s.Added = streamID(c.Last), streamID(c.MaxDeleted), c.Added
+		}
+		f.LacksProducers = f.LacksProducers || p.Producers != nil
+	}
+	f.Stream(v.key, s.Plain(), func(yield func(rdb.StreamEntry) bool) {
+		for p := range v.parts {
+			for _, e := range p.Entries {
+				if !yield(rdb.StreamEntry{ID: streamID(e.ID), Fields: e.Fields}) {
+					return
+				}
+			}
+		}
+	})
+}
+
+// streamState collects all of a stream but its entries.
+type streamState struct {
+	rdb.StreamInfo
+	consumers map[string]int // the indexes in the latest group
+}
+
+// addGroup adds a group, or continues the latest one. It copies the names, so that they keep no page in memory.
+func (s *streamState) addGroup(part parts.Group) {
+	if n := len(s.Groups); n == 0 || !bytes.Equal(s.Groups[n-1].Name, part.Name) {
+		s.Groups = append(s.Groups, rdb.Group{Name: bytes.Clone(part.Name), Last: streamID(part.Last), Read: part.Read})
+		s.consumers = map[string]int{}
+	}
+	g := &s.Groups[len(s.Groups)-1]
+	for _, c := range part.Consumers {
+		s.consumers[string(c.Name)] = len(g.Consumers)
+		g.Consumers = append(g.Consumers, rdb.Consumer{Name: bytes.Clone(c.Name), Seen: c.SeenAt})
+	}
+	for _, e := range part.Pending {
+		p := rdb.Pending{ID: streamID(e.ID), Consumer: s.consumers[string(e.Consumer)], Delivered: e.DeliveredAt, Deliveries: e.Deliveries}
+		if e.Released {
+			p.Consumer = -1
+		}
+		g.Pending = append(g.Pending, p)
+	}
+}
+
+var zeros [4 << 10]byte
+
+// addFilter writes a Bloom filter. Its parts have the pieces in their order, and leave out the zeros between them.
+func (f *file) addFilter(v *value) error {
+	next, stop := iter.Pull(v.texts)
+	defer stop()
+	header, _ := next()
+	shape, err := bloom.ParseHeader(header)
+	if err != nil {
+		return err
+	}
+	var piece []byte // the bytes that are not written yet
+	var begins uint64
+	shape.WriteKey(f.FileWriter, v.key, func(at, size uint64) {
+		for end := at + size; at < end && f.Err() == nil; {
+			if len(piece) == 0 {
+				begins = end
+				if text, more := next(); more {
+					begins, piece = bf.PieceOf(text)
+				}
+			}
+			b := zeros[:min(begins-at, end-at, uint64(len(zeros)))]
+			if begins == at {
+				n := min(uint64(len(piece)), end-at)
+				b, piece, begins = piece[:n], piece[n:], begins+n
+			}
+			f.Bytes(b)
+			at += uint64(len(b))
+		}
+	})
+	return nil
+}

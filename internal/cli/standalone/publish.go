@@ -1,0 +1,230 @@
+package standalone
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/quorddb/quord/internal/cli/rdbsave"
+)
+
+const (
+	savedFile     = "saved"
+	leftFile      = "left"
+	draftFile     = "quord-saving"
+	manifestDraft = "quord-saving-manifest"
+	// keptSuffix is added to the name of a file that Quord has not written.
+	keptSuffix = ".before-quord"
+	// markFormat is that of the mark of a save: its Unix time, and a random text.
+	markFormat = "%d-%s"
+)
+
+// publish gives the draft of a save its names. Redis with appendonly ignores the RDB file, so the save also becomes the base of an
+// append-only file.
+func (d *Dir) publish(mark string, log *slog.Logger) error {
+	r, files := d.redis, d.redis.loadable()
+	drafts := map[string]string{r.RDB: draftFile}
+	if r.AppendOnly || slices.ContainsFunc(files, func(name string) bool { return name != r.RDB }) {
+		drafts[r.base()], drafts[r.manifest()] = filepath.Join(r.AOFDir, draftFile), filepath.Join(r.AOFDir, manifestDraft)
+		if err := d.draftAOF(drafts[r.base()], drafts[r.manifest()]); err != nil {
+			return err
+		}
+	}
+	foreign := slices.DeleteFunc(slices.Clone(files), d.isOwn)
+	if slices.Contains(foreign, r.manifest()) && d.isOwn(r.base()) { // Redis has continued this base, and its increments need it
+		foreign = append(foreign, r.base())
+	}
+	if err := d.record(savedFile, strings.Join([]string{mark, d.ownMark(r.RDB), d.ownMark(r.base())}, "\n")); err != nil {
+		return err
+	}
+	suffix, now := r.freeSuffix(foreign), time.Now()
+	for _, name := range foreign {
+		if err := os.Rename(r.at(name), r.at(name+suffix)); err != nil {
+			return err
+		}
+		log.Warn("a file of Redis is renamed and kept; delete it when you no longer need it", "file", r.at(name+suffix))
+	}
+	for _, name := range []string{r.RDB, r.base(), r.manifest()} {
+		if drafts[name] == "" {
+			continue
+		}
+		_ = os.Chtimes(r.at(drafts[name]), now, now) // otherwise an import may call the RDB file older, and ask which one to take
+		if err := errors.Join(os.Rename(r.at(drafts[name]), r.at(name)), syncPath(filepath.Dir(r.at(name)))); err != nil {
+			return err
+		}
+	}
+	return d.record(savedFile, mark)
+}
+
+// draftAOF makes the drafts of an append-only file. Redis never changes a base, so that is a hard link if the file system has them.
+func (d *Dir) draftAOF(base, manifest string) error {
+	r := d.redis
+	switch err := os.Mkdir(r.at(r.AOFDir), 0o755); {
+	case err == nil:
+		user, group := r.owner()
+		_ = os.Lchown(r.at(r.AOFDir), user, group) // see handOver
+	case !errors.Is(err, fs.ErrExist):
+		return err
+	}
+	if os.Link(r.at(draftFile), r.at(base)) != nil {
+		err := d.writeDraft(base, func(out *draft) error {
+			in, err := os.Open(r.at(draftFile))
+			if err != nil {
+				return err
+			}
+			defer in.Close()
+			_, err = io.Copy(out, in)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return d.writeDraft(manifest, func(out *draft) error {
+		_, err := io.WriteString(out, r.ownManifest())
+		return err
+	})
+}
+
+// record replaces a file in the node's directory, durably and in one step.
+func (d *Dir) record(name, text string) error {
+	path := filepath.Join(d.Path, name)
+	if err := errors.Join(os.WriteFile(path+".new", []byte(text), 0o600), syncPath(path+".new")); err != nil {
+		return err
+	}
+	return errors.Join(os.Rename(path+".new", path), syncPath(d.Path))
+}
+
+// ownMark returns the mark of an RDB file if it is this node's latest save, and otherwise "". An earlier save is there only if somebody
+// has put it back.
+func (d *Dir) ownMark(name string) string {
+	marks, _ := os.ReadFile(filepath.Join(d.Path, savedFile)) // without them, every file is kept
+	if mark := rdbsave.MarkOf(d.redis.beginning(name)); slices.Contains(strings.Fields(string(marks)), mark) {
+		return mark
+	}
+	return ""
+}
+
+// isOwn reports whether the latest save has written a file.
+func (d *Dir) isOwn(name string) bool {
+	r := d.redis
+	if name == r.manifest() {
+		return string(r.beginning(name)) == r.ownManifest() && d.isOwn(r.base())
+	}
+	return name != r.AOF && d.ownMark(name) != "" // Redis appends to the former
+}
+
+// SavedAt returns the Unix time of the latest save, or 0 if its file is not there.
+func (d *Dir) SavedAt() int64 {
+	seconds, _, _ := strings.Cut(d.ownMark(d.redis.RDB), "-")
+	at, _ := strconv.ParseInt(seconds, 10, 64)
+	return at
+}
+
+// checkNotLeft refuses a node whose data Redis has taken over and changed.
+func (d *Dir) checkNotLeft() error {
+	left, err := exists(filepath.Join(d.Path, leftFile))
+	if !left {
+		return err
+	}
+	if files := slices.DeleteFunc(d.redis.loadable(), d.isOwn); len(files) > 0 {
+		return fmt.Errorf("the node has saved its data for Redis, which has written %s since: delete %s to import the newer data, "+
+			"or delete %s to go on without it", strings.Join(files, ", "), d.Path, filepath.Join(d.Path, leftFile))
+	}
+	return nil
+}
+
+func (r redisDir) at(name string) string { return filepath.Join(r.path, name) }
+
+// base returns the name of the only part of the append-only file that a save writes.
+func (r redisDir) base() string { return filepath.Join(r.AOFDir, r.AOF+".1.base.rdb") }
+
+func (r redisDir) ownManifest() string {
+	name := filepath.Base(r.base())
+	if strings.ContainsAny(name, " \t\r\n\\\"'") {
+		name = strconv.Quote(name)
+	}
+	return "file " + name + " seq 1 type b\n"
+}
+
+// partEnding matches the end of the name of an append-only file's part. The base that comes from Redis 6 has none.
+var partEnding = regexp.MustCompile(`^(|\.manifest|\.\d+\.(base\.(rdb|aof)|incr\.aof))$`)
+
+// loadable returns the names of the files that Redis would load, with or without appendonly.
+func (r redisDir) loadable() []string {
+	names := []string{r.RDB, r.AOF}
+	entries, _ := os.ReadDir(r.at(r.AOFDir)) // it may not exist
+	for _, e := range entries {
+		if ending, ok := strings.CutPrefix(e.Name(), r.AOF); ok && partEnding.MatchString(ending) {
+			names = append(names, filepath.Join(r.AOFDir, e.Name()))
+		}
+	}
+	return slices.DeleteFunc(names, func(name string) bool {
+		found, err := exists(r.at(name))
+		return !found && err == nil
+	})
+}
+
+// freeSuffix returns a suffix with which none of the names is taken.
+func (r redisDir) freeSuffix(names []string) string {
+	suffix := keptSuffix
+	taken := func(name string) bool {
+		found, _ := exists(r.at(name + suffix)) // the renaming fails for the same reason
+		return found
+	}
+	for n := 2; slices.ContainsFunc(names, taken); n++ {
+		suffix = fmt.Sprint(keptSuffix, "-", n)
+	}
+	return suffix
+}
+
+// beginning returns the first bytes of a file, or none if it cannot be read.
+func (r redisDir) beginning(name string) []byte {
+	f, err := os.Open(r.at(name))
+	if err != nil {
+		return nil
+	}
+	defer f.Close()
+	b, _ := io.ReadAll(io.LimitReader(f, 1<<10))
+	return b
+}
+
+// isOfValkey reports whether the node has replaced Valkey, by its settings or by a file, which may be a kept one.
+func (r redisDir) isOfValkey() bool {
+	bases, _ := fs.Glob(os.DirFS(r.path), "*/*.base.rdb*") // the pattern is valid
+	return r.Valkey || slices.ContainsFunc(append(bases, r.RDB, r.RDB+keptSuffix), func(name string) bool {
+		b := r.beginning(name)
+		return bytes.HasPrefix(b, []byte("VALKEY")) || bytes.HasPrefix(b, []byte("VCS")) || bytes.HasPrefix(b, []byte("REDIS0011\xfa\x0avalkey-ver"))
+	})
+}
+
+// owner returns the user and the group of Redis: those of its files, or else of its directory.
+func (r redisDir) owner() (user, group int) {
+	for _, name := range append(r.loadable(), ".") {
+		var s syscall.Stat_t
+		if syscall.Stat(r.at(name), &s) == nil && s.Uid != 0 {
+			return int(s.Uid), int(s.Gid)
+		}
+	}
+	return -1, -1
+}
+
+// handOver gives a new file the mode of the RDB file that it replaces, and the owner of Redis's files. Only root can change the owner, and
+// any other user of this directory is most likely that of Redis.
+func (r redisDir) handOver(f *os.File) {
+	if old, err := os.Stat(r.at(r.RDB)); err == nil {
+		_ = f.Chmod(old.Mode().Perm() | 0o600) // some file systems have no modes
+	}
+	_ = f.Chown(r.owner())
+}
