@@ -78,8 +78,14 @@ dist: ## the files of a release in dist/: binaries, deb, rpm, images, chart (VER
 		$(if $(filter PGO=off,$(MAKEOVERRIDES)),-pgo=false)
 
 .PHONY: busybox
-busybox: ## gets the shell for the image VERSION-redis of `make dist`, from Debian
+busybox: ## gets the shell for the image VERSION-redis of `make dist`, and its source, from Debian
 	@tools/busybox.sh bin/tools/busybox amd64 arm64
+	@tools/busybox-source.sh bin/tools/busybox amd64 arm64
+
+.PHONY: image
+image: ## only the image that replaces Redis in a Compose file, for this machine; it gets the shell from Debian
+	@tools/busybox.sh bin/tools/busybox $$(go env GOARCH)
+	@go -C tools run ./dist -root .. -out bin/image -version '$(VERSION)' -trial -pgo=false
 
 .PHONY: run
 run: ## builds bin/quord quickly, and starts a ring of three on loopback (more: make run ARGS='--nodes 5')
@@ -291,6 +297,7 @@ packaged: packages ## installs the deb, and starts nodes from the image, the com
 		/usr/share/bash-completion/bash_completion=bash-completion
 	@tools/conda.sh helm 4 kubernetes-helm
 	@tools/busybox.sh bin/tools/busybox $$(go env GOARCH)
+	@tools/busybox-source.sh bin/tools/busybox $$(go env GOARCH)
 	@$(MAKE) --no-print-directory dist OUT=bin/dist TARGETS=linux/$$(go env GOARCH)
 	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak ./packaged $(ARGS)
 
@@ -321,6 +328,7 @@ kubernetes: for-places ## the same with the chart, in a Kubernetes of one machin
 for-places:
 	@tools/debian-packages.sh catatonit=catatonit ip=iproute2
 	@tools/busybox.sh bin/tools/busybox $$(go env GOARCH)
+	@tools/busybox-source.sh bin/tools/busybox $$(go env GOARCH)
 	@$(MAKE) --no-print-directory dist OUT=bin/places/current VERSION=v0.0.2 TARGETS=linux/$$(go env GOARCH) PGO=off
 
 .PHONY: job

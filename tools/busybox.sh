@@ -4,7 +4,7 @@
 set -euo pipefail
 out=$1
 shift
-command -v apt-get >/dev/null || { echo "busybox: this needs the apt-get of Debian" >&2 && exit 1; }
+command -v apt-get >/dev/null || { echo "busybox: this needs the apt-get of Debian. Without it, Docker builds the image: see deploy/Dockerfile" >&2 && exit 1; }
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 for arch in "$@"; do
@@ -16,7 +16,7 @@ for arch in "$@"; do
   (cd "$here" && "${apt[@]}" update && "${apt[@]}" download busybox-static && dpkg-deb -x ./*.deb files)
   {
     echo "BusyBox is under the GNU GPL 2, and the C library in it under the GNU LGPL 2.1. It is the unchanged binary of this package of Debian."
-    echo "\`apt-get source NAME=VERSION\` gets the sources of both."
+    echo "The sources of both are in quord_*.busybox-source.tar, among the files of this release of Quord."
     echo
     dpkg-deb -f "$here"/*.deb Package Version Source Built-Using
     echo

@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"runtime"
 	"runtime/debug"
+	"strings"
 
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/spf13/cobra"
@@ -43,6 +44,9 @@ func buildOf(info *debug.BuildInfo) build {
 	if info != nil {
 		if b.Version == "" && info.Main.Version != "(devel)" {
 			b.Version = info.Main.Version
+			if rest, untagged := strings.CutPrefix(b.Version, "v0.0.0-"); untagged { // as tools/revision names it
+				b.Version = fmt.Sprintf("v0.%d.0-dev.%s", b.Format, rest)
+			}
 		}
 		if b.Commit == "" {
 			b.Commit = vcsCommit(info.Settings)

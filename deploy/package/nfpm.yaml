@@ -37,18 +37,5 @@ contents:
 - {src: "${BUILT}/completions/quord.zsh", dst: /usr/share/zsh/vendor-completions/_quord, expand: true, packager: deb}
 - {src: "${BUILT}/completions/quord.zsh", dst: /usr/share/zsh/site-functions/_quord, expand: true, packager: rpm}
 
-- {src: "${BUILT}/LICENSES", dst: /usr/share/doc/quord/copyright, expand: true}
-- {src: "*.md", dst: /usr/share/doc/quord/}
-- {src: doc, dst: /usr/share/doc/quord/doc, type: tree}
-# The pages link to these files.
-- {src: deploy/haproxy.cfg, dst: /usr/share/doc/quord/deploy/haproxy.cfg}
-- {src: deploy/monitoring, dst: /usr/share/doc/quord/deploy/monitoring, type: tree}
-- {src: deploy/compose.yaml, dst: /usr/share/doc/quord/deploy/compose.yaml}
-- {src: deploy/Dockerfile, dst: /usr/share/doc/quord/deploy/Dockerfile}
-- {src: deploy/helm/quord/values.yaml, dst: /usr/share/doc/quord/deploy/helm/quord/values.yaml}
-- {src: internal/cli/keycopy/doc.go, dst: /usr/share/doc/quord/internal/cli/keycopy/doc.go}
-- {src: internal/front/audit/doc.go, dst: /usr/share/doc/quord/internal/front/audit/doc.go}
-- {src: internal/redis/ledger/doc.go, dst: /usr/share/doc/quord/internal/redis/ledger/doc.go}
-- {src: internal/redis/search/aggregate/doc.go, dst: /usr/share/doc/quord/internal/redis/search/aggregate/doc.go}
-- {src: internal/redis/search/query/doc.go, dst: /usr/share/doc/quord/internal/redis/search/query/doc.go}
-- {src: LICENSE, dst: /usr/share/doc/quord/LICENSE}
+# The pages, the files to which they link, and the copyright.
+- {src: "${BUILT}-manual", dst: /usr/share/doc/quord, type: tree, expand: true}

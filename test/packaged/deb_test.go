@@ -62,13 +62,13 @@ func testUnits(t *testing.T) {
 	}
 }
 
-// The installed pages must not link to files that only the repository has, apart from source code.
+// The installed pages must not link to files that only the repository has.
 func testLinks(t *testing.T) {
 	pages, err := filepath.Glob("/usr/share/doc/quord/doc/*.md")
 	must(t, err)
 	found := 0
 	for _, page := range pages {
-		for _, link := range regexp.MustCompile(`\]\((\.\./deploy/[^)#]*)`).FindAllStringSubmatch(read(t, page), -1) {
+		for _, link := range regexp.MustCompile(`\]\(([\w./-]+)[#)]`).FindAllStringSubmatch(read(t, page), -1) {
 			found++
 			if _, err := os.Stat(filepath.Join(filepath.Dir(page), link[1])); err != nil {
 				t.Errorf("%s: %v", page, err)
@@ -76,7 +76,7 @@ func testLinks(t *testing.T) {
 		}
 	}
 	if found == 0 {
-		t.Errorf("none of %d pages links to a file of deploy", len(pages))
+		t.Errorf("none of %d pages links to a file", len(pages))
 	}
 }
 

@@ -22,6 +22,13 @@ func TestChecksumsAreRight(t *testing.T) {
 	}
 }
 
+// The licence of the image's shell demands its source.
+func TestTheReleaseHasTheSourceOfBusyBox(t *testing.T) {
+	if list := run(t, "tar", "-tf", released(t, "*.busybox-source.tar")); !strings.Contains(list, "/busybox_") || !strings.Contains(list, "/glibc_") {
+		t.Errorf("the archive has:\n%s", list)
+	}
+}
+
 func TestArchiveHasAStaticBinary(t *testing.T) {
 	archive, dir := released(t, "*_linux_"+runtime.GOARCH+".tar.gz"), newDir(t)
 	run(t, "tar", "-xf", archive, "-C", dir, "--strip-components=1")

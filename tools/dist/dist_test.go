@@ -120,3 +120,17 @@ type trackedFile string
 func (f trackedFile) Path() string                 { return string(f) }
 func (f trackedFile) Lstat() (os.FileInfo, error)  { return os.Lstat(string(f)) }
 func (f trackedFile) Open() (io.ReadCloser, error) { return os.Open(string(f)) }
+
+// A reader of the installed manual can follow its links, also those out of doc, but the package does not get the whole source.
+func TestTheManualHasItsLinks(t *testing.T) {
+	t.Chdir("../..")
+	files, err := manual()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range map[string]bool{"doc/adr/README.md": true, "examples/README.md": true, "deploy/Dockerfile": true, "go.sum": false} {
+		if slices.ContainsFunc(files, func(f file) bool { return f.name == name }) != want {
+			t.Errorf("the manual should have %s: %t", name, want)
+		}
+	}
+}

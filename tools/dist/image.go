@@ -49,9 +49,17 @@ func imageConfig() v1.Config {
 	}
 }
 
+func (r *release) tag(v variant) string {
+	return "quord:" + strings.ReplaceAll(r.version, "+", "_") + v.suffix
+}
+
+func (r *release) dockerArchive(v variant, arch string) string {
+	return fmt.Sprintf("quord_%s_%s.docker%s.tar", r.number(), arch, v.suffix)
+}
+
 // writeImages writes an archive for `docker load` for each binary, and one OCI archive with all of them.
 func (r *release) writeImages(v variant, binaries []binary) error {
-	tag, err := name.NewTag("quord:" + strings.ReplaceAll(r.version, "+", "_") + v.suffix)
+	tag, err := name.NewTag(r.tag(v))
 	if err != nil {
 		return err
 	}
@@ -61,7 +69,7 @@ func (r *release) writeImages(v variant, binaries []binary) error {
 		if err != nil {
 			return fmt.Errorf("the image for %s: %w", b.arch, err)
 		}
-		if err := tarball.WriteToFile(filepath.Join(r.out, fmt.Sprintf("quord_%s_%s.docker%s.tar", r.number(), b.arch, v.suffix)), tag, image); err != nil {
+		if err := tarball.WriteToFile(filepath.Join(r.out, r.dockerArchive(v, b.arch)), tag, image); err != nil {
 			return err
 		}
 		index = mutate.AppendManifests(index, mutate.IndexAddendum{

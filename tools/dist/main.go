@@ -11,8 +11,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
+
+	"github.com/quorddb/quord/tools/revision"
 )
 
 // allTargets are the systems and processors for which Quord is built.
@@ -24,17 +27,21 @@ const checksums = "SHA256SUMS"
 func main() {
 	root := flag.String("root", ".", "the `directory` of the repository; -out is relative to it")
 	out := flag.String("out", "dist", "the `directory` for the files; it replaces an earlier release")
-	version := flag.String("version", "", "the version, such as v1.2.3 (default: the tag of the commit, or Go's name for it)")
+	version := flag.String("version", "", "the version, such as v1.2.3 (default: the tag of the commit, or the next release with the commit)")
 	targets := flag.String("targets", strings.Join(allTargets, " "), "the systems and processors")
 	pgo := flag.Bool("pgo", true, "use the compiler's profile, which takes minutes")
+	trial := flag.Bool("trial", false, "build only the image that replaces Redis, for this machine; its default version is the next release")
 	flag.Parse()
-	if err := run(*root, *out, *version, strings.Fields(*targets), *pgo); err != nil {
+	if *trial && *version == "" {
+		*version = revision.Next
+	}
+	if err := run(*root, *out, *version, strings.Fields(*targets), *pgo, *trial); err != nil {
 		fmt.Fprintln(os.Stderr, "dist:", err)
 		os.Exit(1)
 	}
 }
 
-func run(root, out, version string, targets []string, pgo bool) error {
+func run(root, out, version string, targets []string, pgo, trial bool) error {
 	if err := os.Chdir(root); err != nil {
 		return err
 	}
@@ -63,13 +70,22 @@ func run(root, out, version string, targets []string, pgo bool) error {
 	if err := os.Mkdir(r.out, 0o755); err != nil {
 		return err
 	}
-	if err := r.build(slices.Compact(slices.Sorted(slices.Values(targets)))); err != nil {
+	if trial {
+		err = r.buildTrial()
+	} else {
+		err = r.build(slices.Compact(slices.Sorted(slices.Values(targets))))
+	}
+	if err != nil {
 		return err
 	}
 	if err := os.RemoveAll(out); err != nil {
 		return err
 	}
 	fmt.Printf("dist: quord %s is in %s\n", r.version, out)
+	if trial {
+		fmt.Printf("\nLoad it:\n    docker load -i %s\nThen change one line of your Compose file:\n    image: %s\n",
+			filepath.Join(out, r.dockerArchive(redisImage, runtime.GOARCH)), r.tag(redisImage))
+	}
 	return os.Rename(r.out, out)
 }
 
@@ -112,7 +128,7 @@ func (r *release) build(targets []string) error {
 		}
 	}
 	if len(linux) > 0 && hasShells(linux) {
-		if err := r.writeImages(redisImage, linux); err != nil {
+		if err := errors.Join(r.writeImages(redisImage, linux), r.writeShellSource(linux)); err != nil {
 			return err
 		}
 	}

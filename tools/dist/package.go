@@ -15,6 +15,17 @@ const packageRecipe = "deploy/package/nfpm.yaml"
 
 // writePackage writes the package of a binary in a format of nfpm.
 func (r *release) writePackage(b binary, format string) error {
+	pages, err := manual()
+	if err != nil {
+		return err
+	}
+	licences, err := os.ReadFile(filepath.Join(b.dir, "LICENSES"))
+	if err != nil {
+		return err
+	}
+	if err := writeTree(b.dir+"-manual", append(pages, file{name: "copyright", content: licences})); err != nil {
+		return err
+	}
 	variables := map[string]string{"VERSION": r.number(), "ARCH": b.arch, "BUILT": b.dir}
 	recipe, err := nfpm.ParseFileWithEnvMapping(packageRecipe, func(name string) string { return variables[name] })
 	if err != nil {

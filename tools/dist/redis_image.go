@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
+	"slices"
 	"strings"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
@@ -38,12 +40,37 @@ func redisImageConfig() v1.Config {
 // hasShells reports whether the image can be built for all binaries. If not, it says how to get the shell.
 func hasShells(binaries []binary) bool {
 	for _, b := range binaries {
-		if _, err := os.Stat(filepath.Join(busyboxDir, b.arch, "busybox")); errors.Is(err, fs.ErrNotExist) {
-			fmt.Printf("dist: the image VERSION%s is left out, because it needs BusyBox for %s: `make busybox` gets it, on Debian\n", redisImageName, b.arch)
+		if _, err := os.Stat(filepath.Join(busyboxDir, b.arch, "source")); errors.Is(err, fs.ErrNotExist) {
+			fmt.Printf("dist: the image VERSION%s is left out, because it needs BusyBox and its source for %s: `make busybox` gets it, on Debian\n", redisImageName, b.arch)
 			return false
 		}
 	}
 	return true
+}
+
+// writeShellSource writes the archive with the sources of the shell, as its licence demands. The processors mostly share them.
+func (r *release) writeShellSource(binaries []binary) error {
+	var all []file
+	for _, b := range binaries {
+		files, err := readTree(filepath.Join(busyboxDir, b.arch, "source"), "busybox-source")
+		if err != nil {
+			return err
+		}
+		all = append(all, files...)
+	}
+	slices.SortFunc(all, func(a, b file) int { return strings.Compare(a.name, b.name) })
+	all = slices.CompactFunc(all, func(a, b file) bool { return a.name == b.name })
+	return r.writeTar(fmt.Sprintf("quord_%s.busybox-source.tar", r.number()), all)
+}
+
+// buildTrial builds only this image, for the processor of this machine.
+func (r *release) buildTrial() error {
+	r.completions = []file{} // an image has none
+	b, err := r.compile("linux/" + runtime.GOARCH)
+	if err != nil {
+		return err
+	}
+	return errors.Join(r.writeImages(redisImage, []binary{b}), r.writeChecksums())
 }
 
 // redisImageFiles returns the volume, which any user may write, the shell with its tools, and the entry point.

@@ -12,9 +12,12 @@ import (
 	"golang.org/x/mod/semver"
 )
 
+// Next is the release that this source leads to. Its middle number is its format.
+const Next = "v0.6.0"
+
 // Revision describes the files of a clone.
 type Revision struct {
-	Version string    // as Go names it: v1.2.3, or v1.2.4-0.20260102030405-0123456789ab after that tag
+	Version string    // see versionOf
 	Commit  string    // twelve digits, and "+changes" if the files differ from the commit
 	Time    time.Time // of the commit
 }
@@ -43,14 +46,19 @@ func Current() (Revision, error) {
 	return r, nil
 }
 
-// versionOf returns the version that `go install` gives a commit. described is the output of `git describe --long`.
+// versionOf returns the commit's tag, or else a version before Next, or after the latest tag if Next is released. The time in it lets
+// packages of later commits replace earlier ones. described is the output of `git describe --long`.
 func versionOf(described string, at time.Time, commit string, changed bool) string {
 	tag, distance := "", ""
 	if parts := strings.Split(described, "-"); len(parts) >= 3 {
 		tag, distance = strings.Join(parts[:len(parts)-2], "-"), parts[len(parts)-2]
 	}
 	version := tag
-	if distance != "0" {
+	switch {
+	case distance == "0":
+	case semver.Compare(tag, Next+"-0") < 0:
+		version = Next + "-dev." + at.Format(module.PseudoVersionTimestampFormat) + "-" + commit
+	default:
 		version = module.PseudoVersion(semver.Major(tag), tag, at, commit)
 	}
 	if changed {
