@@ -259,3 +259,15 @@ func TestLongSettingsAreRefusedUnread(t *testing.T) {
 	c.want(`"OK"`, "CONFIG", "SET", "masterauth", strings.Repeat("x", 5000))
 	c.wantPrefix("(error) ERR leader-zones cannot be", "QUORD.SETTING", "leader-zones", strings.Repeat("a,", 40000)+"a")
 }
+
+// A new binary alone must not change an error that programs compare.
+func TestFTINFOKeepsItsErrorUntilTheRaise(t *testing.T) {
+	node := newFakeNode(t, 1)
+	node.format = 4
+	s := newTestServer(t, Config{}, node)
+	before := s.hasShortInfoError()
+	node.raised.Store(true)
+	if after := s.hasShortInfoError(); !before || after {
+		t.Errorf("the error is short in format 4: %t, and after the raise: %t", before, after)
+	}
+}

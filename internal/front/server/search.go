@@ -41,7 +41,7 @@ func search(c *session, args [][]byte, out []byte) []byte {
 		GiveWay: giveWay,
 	}
 	if err := s.Run(&c.host); err != nil {
-		if errors.Is(err, ft.ErrNoInfo) && (c.srv.backend.Format() < longInfoErrorSince || c.srv.params.Load().shortInfoError) {
+		if errors.Is(err, ft.ErrNoInfo) && c.srv.hasShortInfoError() {
 			err = ft.ErrNoInfoShort
 		}
 		return appendSearchError(c, args, err, out)
@@ -63,6 +63,10 @@ func search(c *session, args [][]byte, out []byte) []byte {
 
 // longInfoErrorSince is the format from which FT.INFO has its longer error. No replica compares that reply, so it needs no rule.
 const longInfoErrorSince = 5
+
+func (s *Server) hasShortInfoError() bool {
+	return s.backend.Format() < longInfoErrorSince || s.params.Load().shortInfoError
+}
 
 // smallQuery is the size of a parsed query up to which a search needs no admission. It leaves room for a vector of 30 kB.
 const smallQuery = 128 << 10
