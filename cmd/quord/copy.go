@@ -65,6 +65,9 @@ func (a *app) export() *cobra.Command {
 			}
 			return p.Missing()
 		}
+		if _, err := os.Stat(args[0]); err == nil {
+			a.mention("the export replaces " + args[0] + " when it is complete")
+		}
 		if err := writeFile(args[0], write); err != nil {
 			return err
 		}

@@ -247,7 +247,8 @@ var layout = map[string]struct {
 	"internal/cli/redisfile":  {shell, "bloom command keycopy rdb resp scratch search/catalog search/schema slot types/stream"},
 	"internal/cli/migrate":    {shell, "client deployment keycopy pattern rdb record redisfile role scratch search/catalog target tempdir"},
 	"internal/cli/redisconf":  {shell, "acl auth command config eviction node resp server tuning"},
-	"internal/cli/standalone": {shell, "client migrate node record redisconf redisfile tempdir"},
+	"internal/cli/rdbsave":    {shell, "admin bloom client collection jsondump parts rdb types/bf"},
+	"internal/cli/standalone": {shell, "client eviction migrate node rdb rdbsave record redisconf redisfile store tempdir"},
 	"internal/cli/standby":    {shell, "admin archive backup client keycopy migrate moment promotion record role target"},
 }
 
@@ -260,6 +261,7 @@ var confined = map[string][]string{
 	"go.etcd.io/raft":                     {"internal/replica/tablet"},
 	"github.com/minio/minio-go":           {"internal/cli/bucket"},
 	"gopkg.in/ini.v1":                     {"internal/cli/bucket"},
+	"github.com/pierrec/lz4":              {"internal/cli/redisfile"},
 	"filippo.io/age":                      {"internal/cli/backup"},
 	"github.com/knadh/koanf":              {"internal/node/config"},
 	"go.yaml.in/yaml":                     {"internal/node/config"},
