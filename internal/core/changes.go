@@ -20,7 +20,7 @@ type changes struct {
 // call it for different tablets, but none of them runs at the same time as another method (tablet.Lanes).
 func (c *Core) noteChange(t uint32, change statemachine.Change) {
 	p := c.tablet(t)
-	if c.notices.Watched() && p.led {
+	if c.notices.Watched() && p.led && !change.Hidden {
 		p.changes.cached.Note(pubsub.ChangedKey{Name: bytes.Clone(change.Key), Origin: cmp.Or(change.Writer, change.Write.Origin(t))})
 	}
 	if !c.waits.Idle() {

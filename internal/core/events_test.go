@@ -70,7 +70,7 @@ func TestEventsOfLeaderAndCoordinatorKeepTheirOrder(t *testing.T) {
 	}
 }
 
-// The same holds for the messages of scripts. Without keyspace notifications, not every write waits for the messages of its tablet.
+// The same holds for the messages of scripts.
 func TestMessagesOfLeaderAndCoordinatorKeepTheirOrder(t *testing.T) {
 	const rounds = 20
 	const script = "redis.call('publish', 'numbers', redis.call('incr', KEYS[1])) if KEYS[2] then redis.call('incr', KEYS[2]) end"
@@ -137,6 +137,20 @@ func TestAWriteRepliesAfterItsEvents(t *testing.T) {
 		if !call.OK() || events != i+1 {
 			t.Fatalf("write %d has the reply %q after %d events", i+1, call.Reply(), events)
 		}
+	}
+}
+
+// A far subscriber to the events of some keys must not slow down the writes to others.
+func TestAWriteWithoutEventsDoesNotWait(t *testing.T) {
+	w := newRing(t, 961, 3)
+	w.change(w.nodes[0], registry.Command{SetParameters: &registry.SetParameters{Values: map[string]string{"notify-keyspace-events": "El"}}})
+	w.run(time.Second)
+	w.PublishLag = time.Hour
+	push := w.nodes[0].Ask("RPUSH", "{"+key(0)+"}list", "v")
+	w.run(50 * time.Millisecond)
+	alone, across := w.nodes[0].Ask("INCR", key(0)), w.nodes[0].Coordinate(line("MSET", key(0), "1", key(tabletSlots), "1"))
+	if w.run(300 * time.Millisecond); push.Over() || !alone.OK() || !across.OK() {
+		t.Errorf("the write with an event has the reply %q, and the others %q and %q", push.Reply(), alone.Reply(), across.Reply())
 	}
 }
 

@@ -101,7 +101,7 @@ func (c *Core) proposeWrite(p *tabletState, r *tablet.Request, full tablet.Fulln
 		if r.Copies > 0 {
 			w = c.copies.Wrap(&p.held, g, r.Copies, r.Commands, w)
 		}
-		return c.waits.NoteAttempt(p.id, r.Commands, w)
+		return c.waits.NoteAttempt(p.id, r.Commands, c.waits.NoteAdditions(p.id, r.Commands, w))
 	})
 	c.refreshTime(p)
 	switch {
@@ -110,6 +110,7 @@ func (c *Core) proposeWrite(p *tabletState, r *tablet.Request, full tablet.Fulln
 	case p.id == System:
 		o = g.Write(c.now.Mono, r, full)
 	default:
+		r.Publishing.Receivers = countReceivers(c, g, r.Commands)
 		o = c.heavy.Propose(g, r, full)
 	}
 	if o == request.Accepted {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/membership"
+	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/tablet"
@@ -81,6 +82,8 @@ func (c *Core) handleMemberMessage(from ident.NodeID, m any) {
 		c.handleRepairRequest(from, m)
 	case *wire.PartRequest:
 		c.out.Long.HandleRequest(from, m)
+	case *wire.Invalidations:
+		c.notices.Expect(from, pubsub.Mark(*m))
 	case *wire.Busy:
 		handleBusy(c, from, m)
 	default:

@@ -64,6 +64,9 @@ func (w *remoteWaiter) Ended(o request.Outcome, replies [][]byte) {
 	if !w.write {
 		w.core.deferred.replyBytes += len(m.Replies)
 	}
+	if mark, due := w.core.notices.Announce(w.node); due {
+		w.core.out.Add(w.node, false, (*wire.Invalidations)(&mark))
+	}
 	w.core.out.Add(w.node, false, &m)
 }
 

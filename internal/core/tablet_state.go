@@ -308,7 +308,9 @@ func (c *Core) checkGroup(p *tabletState) {
 			c.enqueueBalance(p)
 			c.observeClocks(p)
 			c.ticks.set(p, c.now.Mono)
-			c.notices.Changed.Forget()
+			if p.id != System {
+				c.notices.Changed.Forget()
+			}
 		}
 		if !led {
 			c.waits.EndTablet(p.id, request.NotLeader)

@@ -8,7 +8,6 @@ import (
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/format"
-	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/links"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/cluster/wire"
@@ -94,11 +93,15 @@ func (h transactionHost) Draft() statemachine.DraftConfig {
 	}
 }
 
+func (h transactionHost) Receivers(g *tablet.Group, commands []request.Command) statemachine.Receivers {
+	return countReceivers(h.core, g, commands)
+}
+
 func (h transactionHost) Committed(events statemachine.Events, failure error) *notices.Batch {
 	if failure != nil {
 		h.core.log.Warn("a command failed with an internal error", "error", failure)
 	}
-	return h.core.notices.PublishEvents(events, slot.Range{})
+	return h.core.notices.PublishCommitted(events)
 }
 
 func (h transactionHost) Write(t uint32, r tablet.Request) request.Outcome {

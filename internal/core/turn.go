@@ -143,6 +143,7 @@ func (c *Core) Applied() {
 			p.reads.Publish(p.group, c.now.Mono)
 		}
 	}
+	c.notices.PublishChanges()
 	c.publishEvents() // before the replies, which may wait for the delivery
 	c.groups.Applied()
 	for _, g := range c.groups.Groups {
@@ -150,7 +151,6 @@ func (c *Core) Applied() {
 	}
 	c.txn.step()
 	c.waits.Wake()
-	c.notices.PublishChanges()
 	c.syncs.bytes += c.groups.AppliedBytes()
 	for _, g := range c.groups.Groups {
 		if !g.Held() || g.HasWork() { // otherwise after its fsync

@@ -354,7 +354,7 @@ func (n *Node) connect(c *core.Core, l net.Listener, key ed25519.PrivateKey, boo
 	n.worker.evaluated = n.store.Evaluated
 	n.worker.adoptTLS = n.tls.adopt
 	n.publisher = newPublisher(n.self, n.server.Load, n.log)
-	n.worker.publisher, n.publisher.watch = n.publisher, c.Notices().Watch
+	n.worker.publisher, n.publisher.notices, c.Notices().Audience.Subscriptions = n.publisher, c.Notices(), n.publisher
 	n.links, n.publisher.hub.Links = c.Membership().Links(), c.Membership().Links()
 	lk := peerHandler{n.worker, n.publisher}
 	gate := make(chan struct{}) // callbacks wait until the worker has its network
@@ -412,7 +412,7 @@ func (n *Node) serve(ctx context.Context, l listeners) error {
 		Audit: n.audit, AuditWrites: n.cfg.AuditWrites, Saver: n.saver, MaxCopies: int64(n.cfg.Memory) / 32, AnswerConsole: n.pages.Answer,
 		MaxInput: max(int64(n.cfg.Memory)/8, 2*int64(n.cfg.MaxValue)), MaxPipelines: max(int64(n.cfg.Memory)/64, 4<<20),
 		MaxReplies: max(int64(n.cfg.Memory)/8, 2*int64(n.cfg.MaxValue)), MaxSubscribed: int64(n.cfg.Memory) / 16, MaxCached: int64(n.cfg.Memory) / 16,
-		MaxSampled: int64(n.cfg.Memory) / 8, Standalone: n.standalone.front(), Searches: &n.searches,
+		MaxSampled: int64(n.cfg.Memory) / 8, Standalone: n.standalone.front(), Searches: &n.searches, Marks: n.publisher,
 	}, &backend{node: n})
 	if err != nil {
 		return err

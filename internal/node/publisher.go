@@ -34,9 +34,13 @@ type publisher struct {
 	started time.Time
 	net     *peer.Transport       // set before the first event
 	server  func() *server.Server // returns nil until the node serves clients
-	// watch switches the messages about changed keys on or off (notices.Notices.Watch).
-	watch   func(on bool)
+	// notices belongs to the worker, apart from the methods that any goroutine may call.
+	notices *notices.Notices
 	running sync.WaitGroup // the goroutines below; Add only under mu while not closed
+
+	// stamped is held during the delivery of a message with a stamp, because two nodes may send those of one tablet.
+	stamped sync.Mutex
+	seen    pubsub.Seen // guarded by stamped
 
 	mu            sync.Mutex
 	hub           *pubsub.Hub // guarded by mu
@@ -71,7 +75,7 @@ func (p *publisher) do(event func(h *pubsub.Hub)) {
 	if now := p.hub.Subscriptions(); now != p.subscriptions {
 		p.subscriptions = now
 		// This precedes the frame that confirms a new subscription: the subscriber learns of all changes after that.
-		p.watch(p.hub.Subscribed(pubsub.CacheTopic))
+		p.notices.Watch(p.hub.Subscribed(pubsub.CacheTopic))
 	}
 	ended := p.carryOut()
 	p.startTimer()
@@ -87,6 +91,9 @@ func (p *publisher) carryOut() (ended []pubsub.Waiter) {
 	news := p.hub.News()
 	if p.closed {
 		return news.Ended
+	}
+	if news.Detoured {
+		p.forgetCaches()
 	}
 	for _, m := range news.Messages {
 		waiting, running := p.messages[m.From]
@@ -156,11 +163,23 @@ func (p *publisher) deliver(from ident.NodeID) {
 	for work := takeWork(p, p.messages, from); work != nil; work = takeWork(p, p.messages, from) {
 		if s := p.server(); s != nil {
 			for i := range work {
-				work[i].Clients = s.Receive(&work[i].Message)
+				work[i].Clients = p.once(&work[i].Message, s.Receive)
 			}
 		}
 		p.do(func(h *pubsub.Hub) { h.Delivered(work) })
 	}
+}
+
+// once delivers a message unless this node has seen it, and returns the number of its receivers.
+func (p *publisher) once(m *pubsub.Message, deliver func(*pubsub.Message) int) (clients int) {
+	if m.Stamp != nil {
+		p.stamped.Lock()
+		defer p.stamped.Unlock()
+		if !p.seen.Admit(m.Stamp) {
+			return 0
+		}
+	}
+	return deliver(m)
 }
 
 // answer answers the questions of a node. Their answers may take long, so they do not delay messages.
@@ -178,13 +197,14 @@ func (p *publisher) answer(from ident.NodeID) {
 
 // linked is called when the connection to a node has begun or ended. Messages about changed keys may have been lost.
 func (p *publisher) linked() {
-	s := p.server()
-	if s == nil || !s.HasCaches() {
-		return
-	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.closed {
+	p.forgetCaches()
+}
+
+// forgetCaches makes the clients forget all keys, once the other nodes know the subscriptions. p.mu is held.
+func (p *publisher) forgetCaches() {
+	if s := p.server(); s != nil && s.HasCaches() && !p.closed {
 		p.running.Go(func() {
 			p.await(0)
 			s.ForgetCaches()
@@ -202,11 +222,39 @@ func (p *publisher) receive(from ident.NodeID, frame []byte) {
 	p.do(func(h *pubsub.Hub) { h.Receive(from, f) })
 }
 
-// metrics returns the metrics of the hub, and the number of messages that post has dropped.
+// metrics returns the metrics of the hub, and the number of messages that were dropped outside it.
 func (p *publisher) metrics() (m pubsub.Metrics, dropped uint64) {
+	p.stamped.Lock()
+	dropped = p.seen.Overtaken + p.notices.Unrepeated()
+	p.stamped.Unlock()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.hub.Metrics(), p.dropped
+	return p.hub.Metrics(), dropped + p.dropped
+}
+
+// HasSubscribers implements audience.Subscriptions.
+func (p *publisher) HasSubscribers() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.hub.HasSubscribers()
+}
+
+// Receivers implements audience.Subscriptions.
+func (p *publisher) Receivers(kind pubsub.Kind, channel []byte, matches func(pattern, channel []byte) bool, budget *int) int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.hub.Receivers(kind, channel, matches, budget)
+}
+
+// AnnouncedChanges implements server.ChangeMarks.
+func (p *publisher) AnnouncedChanges() []pubsub.Mark { return p.notices.Announced() }
+
+// EarlierChanges implements server.ChangeMarks.
+func (p *publisher) EarlierChanges() []pubsub.Mark {
+	announced := p.notices.Announced()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return append(announced, p.hub.Marks()...)
 }
 
 // setMembers sets the members of the cluster.
@@ -345,7 +393,7 @@ func (p *publisher) publishOne(m posted) {
 		d.Ended()
 	}
 	if s := p.server(); s != nil {
-		m.Here = s.Deliver(&m.Publication.Message)
+		m.Here = p.once(&m.Publication.Message, s.Deliver)
 	}
 }
 

@@ -72,7 +72,7 @@ func TestMessagesReachSubscribersOnAllNodes(t *testing.T) {
 }
 
 // Messages of transactions and scripts go out once, in order, to all nodes: from one tablet and from several, and before the next PUBLISH of
-// their connection. EXEC counts the subscribers.
+// their connection. EXEC and scripts count the subscribers.
 func TestMessagesOfWritesArePublished(t *testing.T) {
 	t.Parallel()
 	ms := []*machine{newMachine(t), newMachine(t)}
@@ -96,8 +96,8 @@ func TestMessagesOfWritesArePublished(t *testing.T) {
 				c.send(string(resp.AppendCommand(nil, strings.Fields(line)...)))
 			}
 			const queued = "+QUEUED"
-			c.gets(":2", ":0", ":2", "+OK", queued, queued, queued, queued, queued, "*5", ":2", ":0", ":1", ":0", ":2")
-			c.gets("+OK", queued, queued, "*2", ":2", ":2", ":0", ":2")
+			c.gets(":2", ":2", ":2", "+OK", queued, queued, queued, queued, queued, "*5", ":2", ":2", ":1", ":0", ":2")
+			c.gets("+OK", queued, queued, "*2", ":2", ":2", ":2", ":2")
 			for i := range 10 {
 				a.gets("*3", "message", "news", fmt.Sprint(i))
 				b.gets("*4", "pmessage", "n*", "news", fmt.Sprint(i))

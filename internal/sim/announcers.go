@@ -40,6 +40,8 @@ type announcers struct {
 	values map[string]int64
 	// announced counts the writes with a reply.
 	announced int
+	// acknowledged holds the messages of these writes.
+	acknowledged []announcement
 }
 
 // reader is the subscriber at one process.
@@ -104,7 +106,7 @@ func (a *announcers) readerAt(p *Process) *reader {
 // deliver gives a message to the subscriber at a process, and returns the number of its subscribers.
 func (a *announcers) deliver(p *Process, m *pubsub.Message) (clients int) {
 	r, x := a.readerAt(p), announcement{string(m.Channel), string(m.Payload)}
-	if r == nil {
+	if m.Stamp != nil && !p.messages.seen.Admit(m.Stamp) || r == nil {
 		return 0
 	}
 	if r.has[x] {
@@ -179,6 +181,7 @@ func (a *announcers) judge(reply string, keys, tokens []string, confirmed []*rea
 				a.w.violate("EXEC counts %d subscribers, want %d to %d", n, len(confirmed), len(a.readers))
 			}
 		}
+		a.acknowledged = append(a.acknowledged, x)
 		if i := slices.IndexFunc(confirmed, func(r *reader) bool { return !r.has[x] }); i >= 0 && a.planned {
 			a.w.violate("a write has its reply before the subscriber at %s has %s of %s", confirmed[i].at.m.Name(), x.payload, key)
 		}
@@ -189,9 +192,12 @@ func (a *announcers) judge(reply string, keys, tokens []string, confirmed []*rea
 func (a *announcers) check() {
 	a.stopped = true
 	a.w.Until(time.Minute, func() bool { return a.busy == 0 })
-	if !a.planned {
-		return
+	if a.planned {
+		a.checkOrder()
 	}
+}
+
+func (a *announcers) checkOrder() {
 	for _, r := range a.readers {
 		latest := map[string]int64{}
 		for _, x := range r.got {

@@ -14,6 +14,7 @@ const hubTick = pubsub.Patience / 8
 // messaging is a process's part in the publishing between nodes, like the publisher of package node.
 type messaging struct {
 	hub      *pubsub.Hub
+	seen     pubsub.Seen
 	revision uint64           // of the registry whose members the hub knows
 	arrived  []pubsub.Arrival // messages of other nodes that are not delivered yet
 }
@@ -25,6 +26,7 @@ func (p *Process) beginMessaging() {
 	}
 	p.messages = &messaging{hub: pubsub.New(p.m.dir.id)}
 	p.messages.hub.Links = p.core.Membership().Links()
+	p.core.Notices().Audience.Subscriptions = p.messages.hub
 	p.tickHub()
 }
 
@@ -128,7 +130,7 @@ func (p *Process) publishBatch(b *notices.Batch) {
 	defer ended()
 	for i := range b.Messages {
 		m := &b.Messages[i]
-		if p.w.OnPublish != nil {
+		if p.w.OnPublish != nil && (m.Stamp == nil || p.w.shown.Admit(m.Stamp)) {
 			p.w.OnPublish(m.Message)
 		}
 		if p.messages == nil || !isAnnouncement(&m.Message) {

@@ -111,8 +111,9 @@ type World struct {
 	log        eventLog
 	violations []Violation
 
-	// OnPublish, if set, gets the messages that log entries publish at any node.
+	// OnPublish, if set, gets the messages that log entries publish at any node, without those that a node would drop as seen.
 	OnPublish func(pubsub.Message)
+	shown     pubsub.Seen // by OnPublish
 	// PublishLag bounds the time for which a node keeps such messages before it publishes them. Default 0.
 	PublishLag time.Duration
 }

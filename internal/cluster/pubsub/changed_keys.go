@@ -20,6 +20,20 @@ type ChangedKeys struct {
 	All bool
 }
 
+// Mark stands for the ChangedKeys of an origin up to a number.
+type Mark struct{ Origin, Number uint64 }
+
+// Marks returns how far the connected nodes had published their ChangedKeys when they last confirmed this node's subscriptions. After
+// a subscription to CacheTopic, this node gets all later ones.
+func (h *Hub) Marks() (marks []Mark) {
+	for _, p := range h.peers {
+		if p.mark.Number > 0 {
+			marks = append(marks, p.mark)
+		}
+	}
+	return marks
+}
+
 // ChangedKey is a changed key and the write that has changed it, as in request.Request.
 type ChangedKey struct {
 	Name   []byte

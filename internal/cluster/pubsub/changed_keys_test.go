@@ -89,3 +89,15 @@ func TestLostChangesHaveASubstitute(t *testing.T) {
 		})
 	}
 }
+
+// A node must not take the messages from before its subscription for lost ones.
+func TestASubscriberLearnsOfEarlierChanges(t *testing.T) {
+	w := connected(t, 2)
+	c := ChangedKeys{Origin: 7, Number: 5}
+	w.do(w.nodes[0], func() { w.nodes[0].hub.Publish(&Publication{Message: c.Message()}) })
+	w.subscribe(w.nodes[1], CacheTopic)
+	w.settle()
+	if got := w.nodes[1].hub.Marks(); !reflect.DeepEqual(got, []Mark{{7, 5}}) {
+		t.Errorf("the marks are %v", got)
+	}
+}

@@ -20,6 +20,9 @@ const (
 	kindAnswer
 )
 
+// withStamp is added to the kind of a message with a Stamp.
+const withStamp Kind = 0x80
+
 // IsFrame reports whether a frame between nodes belongs to this package.
 func IsFrame(frame []byte) bool { return len(frame) > 0 && frame[0] >= byte(kindWhole) }
 
@@ -39,6 +42,7 @@ type (
 	known struct {
 		number uint64
 		again  bool
+		mark   Mark
 	}
 	message struct {
 		number uint64
@@ -64,6 +68,9 @@ var ErrDamaged = errors.New("pubsub: damaged frame")
 func Decode(frame []byte) (Frame, error) {
 	if len(frame) == 0 {
 		return nil, ErrDamaged
+	}
+	if isRelayed(frame) {
+		return decodeRelayed(frame)
 	}
 	r := codec.NewReader(frame[1:])
 	var f Frame
@@ -96,10 +103,17 @@ func Decode(frame []byte) (Frame, error) {
 		}
 		f = c
 	case kindKnown:
-		f = &known{number: r.Uvarint(), again: r.Byte() == 1}
+		k := &known{number: r.Uvarint(), again: r.Byte() == 1}
+		if len(r.Rest()) > 0 {
+			k.mark = Mark{r.Uvarint(), r.Uvarint()}
+		}
+		f = k
 	case kindMessage:
 		m := &message{number: r.Uvarint(), size: len(frame)}
 		m.Kind = Kind(r.Byte())
+		if m.Kind&withStamp != 0 {
+			m.Kind, m.Stamp = m.Kind&^withStamp, DecodeStamp(&r)
+		}
 		if m.Kind != Channel && m.Kind != Shard {
 			r.Fail()
 		}
@@ -168,7 +182,12 @@ func appendNumber(b []byte, number uint64) []byte {
 }
 
 func (m *Message) appendBody(b []byte) []byte {
-	b = codec.AppendBlob(append(b, byte(m.Kind)), m.Channel)
+	if m.Stamp != nil {
+		b = m.Stamp.Append(append(b, byte(m.Kind|withStamp)))
+	} else {
+		b = append(b, byte(m.Kind))
+	}
+	b = codec.AppendBlob(b, m.Channel)
 	b = appendStrings(b, m.Patterns)
 	return append(b, m.Payload...)
 }

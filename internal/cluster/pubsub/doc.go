@@ -14,9 +14,14 @@
 //   - No client waits for another node for more than Patience. A node for which a client has waited that long is late.
 //     Nobody waits for it until it has answered everything.
 //
-// A message is lost for the subscribers on a node if the connection to it breaks before the answer, if maxQueue bytes wait
+// A message is lost for the subscribers on a node if it has no stamp and the connection breaks before the answer, if maxQueue bytes wait
 // for it while it is late, or if it is late with its subscriptions. If it told of changed keys (CacheTopic), the node gets a
 // substitute when there is room: any key may have changed.
+//
+// # Broken connections
+//
+// Two members without a connection take a detour through a third one (detour.go). Until that stands, the messages with a Stamp
+// wait for a few seconds, together with those that had no answer (absence.go). The receiver drops those that it has seen (stamp.go).
 //
 // # How the nodes know each other's subscriptions
 //
@@ -43,12 +48,18 @@
 //	0x80 whole     number, patterns (their count, then blobs), hashes of channels (8 bytes each, big endian, to the end)
 //	0x81 change    number before, number after, then for each change: kind (1 byte; bit 0: added, bit 1: a pattern),
 //	               and the hash (8 bytes) or the pattern (blob)
-//	0x82 known     number up to which the subscriptions are known; 1 byte: 1 asks for everything again
-//	0x83 message   number from 1 in each connection, kind (1 byte; 1: of a shard channel), channel (blob), matching
-//	               patterns (count, then blobs), payload (the rest)
+//	0x82 known     number up to which the subscriptions are known; 1 byte: 1 asks for everything again; then perhaps
+//	               origin and number of the latest ChangedKeys, which older versions ignore
+//	0x83 message   number from 1 in each connection, kind (1 byte; 2: of a shard channel; since format 6, plus 128 if a
+//	               stamp follows), channel (blob), matching patterns (count, then blobs), payload (the rest)
 //	0x84 received  number of a message, then for it and the messages after it: the clients that have been sent it
 //	0x85 question  ticket, text (the rest; package server interprets it)
 //	0x86 answer    ticket, text (the rest)
+//	0x86 relayed   0, step (1 byte; 0: invite, 2: open, 4: carry, 6: close; plus 1 from the relay on), the node at the other
+//	               end (16 bytes), number of the detour, the carried frame (the rest)
+//
+// A stamp is a place, term, ordinal, time, unlocked index, 0 or the age in nanoseconds plus 1, and the prepared places after
+// their count. A place is the first slot, the slot after the last one, and the index.
 //
 // Concurrency: one goroutine at a time uses a Hub.
 package pubsub

@@ -24,8 +24,9 @@ type Hub struct {
 	patterns patterns
 	members  map[ident.NodeID]bool
 	peers    []*peer // the other nodes that are connected, or may connect soon, ordered by their identifiers
-	links    uint64  // number of connections so far
-	changes  uint64  // see Subscriptions
+	absent   []*absence
+	links    uint64 // number of connections so far
+	changes  uint64 // see Subscriptions
 	waits    []*Wait
 	stopped  bool
 	// substitute takes the place of all messages of CacheTopic so far, for a node that has missed one.
@@ -53,6 +54,8 @@ type News struct {
 	Questions []Asked
 	// Ended are to be notified.
 	Ended []Waiter
+	// Detoured is set if a detour has begun or ended. As with a direct connection, messages may have been lost.
+	Detoured bool
 }
 
 // Waiter is notified of the end of a Wait, a Publication or a Question, once.
@@ -96,7 +99,13 @@ func (h *Hub) Send(send func(to ident.NodeID, frame []byte)) {
 }
 
 // frame begins a frame for a node. The caller appends it to Hub.out.
-func (h *Hub) frame(to ident.NodeID) { h.frames = append(h.frames, outgoing{to, len(h.out)}) }
+func (h *Hub) frame(to ident.NodeID) {
+	if p := h.peer(to); p != nil && !p.direct() {
+		h.sendRelayed(p.detour.relay, relayed{step: stepCarry, other: to, number: p.detour.number})
+		return
+	}
+	h.frames = append(h.frames, outgoing{to, len(h.out)})
+}
 
 // News returns the news since the last call.
 func (h *Hub) News() News {
@@ -141,6 +150,7 @@ func (h *Hub) add(p *peer) {
 	i, ok := h.find(p.id)
 	if ok {
 		h.drop(h.peers[i])
+		i, _ = h.find(p.id) // its detours have gone, too
 	}
 	h.peers = slices.Insert(h.peers, i, p)
 }
@@ -150,11 +160,10 @@ func (h *Hub) drop(p *peer) {
 	h.changes++
 	i, _ := h.find(p.id)
 	h.peers = slices.Delete(h.peers, i, i+1)
-	h.count.Lost += uint64(p.open.len() + p.queue.len())
-	for t := range p.patterns {
-		h.patterns.remove(t)
-	}
+	h.news.Detoured = h.news.Detoured || p.detour != detour{}
+	h.beginAbsence(p)
 	h.giveUp(p)
+	h.closeDetours(p)
 }
 
 // Members sets the members of the cluster. Clients wait for a new member that has not connected yet, because it may be
@@ -168,6 +177,11 @@ func (h *Hub) Members(ids []ident.NodeID) {
 			h.add(&peer{id: id, since: h.now})
 		}
 	}
+	for _, p := range slices.Clone(h.peers) {
+		if p.detour != (detour{}) && !h.members[p.id] { // no relay would pass its end on
+			h.drop(p)
+		}
+	}
 }
 
 // Connected begins to exchange subscriptions and messages with a node.
@@ -175,16 +189,23 @@ func (h *Hub) Connected(id ident.NodeID) {
 	if id == h.self || h.stopped {
 		return
 	}
-	h.links++
-	p := &peer{id: id, connected: true, link: h.links, since: h.now, all: true}
-	h.add(p)
-	h.announce(p)
+	h.connect(id, detour{})
 }
 
-// Disconnected ends the exchange with a node.
+func (h *Hub) connect(id ident.NodeID, way detour) *peer {
+	h.links++
+	p := &peer{id: id, connected: true, link: h.links, detour: way, since: h.now, all: true}
+	h.news.Detoured = h.news.Detoured || !p.direct()
+	h.add(p)
+	h.announce(p)
+	return p
+}
+
+// Disconnected ends the direct exchange with a node.
 func (h *Hub) Disconnected(id ident.NodeID) {
-	if p := h.peer(id); p != nil {
+	if p := h.peer(id); p.direct() {
 		h.drop(p)
+		h.seekDetour(h.absence(id))
 	}
 }
 
@@ -214,6 +235,7 @@ func (h *Hub) Tick() (again bool) {
 		}
 		again = h.check(p) || again
 	}
+	again = h.tickAbsent() || again
 	return h.tickQuestions() || again
 }
 

@@ -52,7 +52,10 @@ func TestPromises(t *testing.T) {
 			"disconnect": func(t *rapid.T) { w.disconnect(node.Draw(t, "from"), node.Draw(t, "to")) },
 		})
 		w.fault = nil
-		for range 2 * answerWithin / tick {
+		for _, n := range w.nodes { // if the end of a detour was lost, the next frame finds it
+			w.subscribe(n, Topic{Channel, "last"})
+		}
+		for range (countLosses + 2*answerWithin) / tick {
 			w.settle()
 			w.tick()
 		}
@@ -87,11 +90,15 @@ func (w *world) check() {
 		count(n.hub.own.patterns.list)
 		for _, o := range w.nodes {
 			p := n.hub.peer(o.hub.self)
-			if o == n || !w.connected(n.index, o.index) {
+			relays := func(r *node) bool { return w.connected(n.index, r.index) && w.connected(r.index, o.index) }
+			if o == n || !w.connected(n.index, o.index) && !slices.ContainsFunc(w.nodes, relays) {
 				if p != nil {
 					w.t.Fatalf("node %d still expects node %d", n.index, o.index)
 				}
 				continue
+			}
+			if p == nil {
+				w.t.Fatalf("node %d has no way to node %d", n.index, o.index)
 			}
 			channels, known := slices.Sorted(slices.Values(o.hub.own.channels.list)), slices.Sorted(maps.Keys(p.channels))
 			if !slices.Equal(channels, known) || len(p.patterns) != len(o.hub.own.patterns.list) || p.late || p.openBytes+p.queueBytes+p.arrived > 0 {
@@ -346,6 +353,11 @@ func TestCandidates(t *testing.T) {
 
 // FuzzReceive gives a Hub frames that no Hub has made. A damaged frame must not stop a node or take much memory.
 func FuzzReceive(f *testing.F) {
+	stamped := (&Message{Stamp: &Stamp{Again: true, Prepared: []Place{{Index: 1}}}}).appendBody(appendNumber(nil, 1))
+	f.Add(stamped)
+	relay := New(id(0))
+	relay.sendRelayed(id(1), relayed{step: stepCarry, passed: true, other: id(2), number: 1, text: stamped})
+	f.Add(relay.out)
 	w := newWorld(f, 2)
 	w.subscribe(w.nodes[0], Topic{Channel, "a"})
 	w.subscribe(w.nodes[0], Topic{Pattern, "a*"})

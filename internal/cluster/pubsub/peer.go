@@ -1,6 +1,7 @@
 package pubsub
 
 import (
+	"encoding/binary"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/ident"
@@ -23,15 +24,16 @@ const (
 type peer struct {
 	id        ident.NodeID
 	connected bool
-	link      uint64        // number of the connection
-	since     time.Duration // when the node connected or became a member
-	late      bool          // no client waits for it
+	link      uint64 // number of the connection
+	detour    detour
+	partners  []ident.NodeID // the nodes whose frames this node has relayed to it
+	since     time.Duration  // when the node connected or became a member
+	late      bool           // no client waits for it
 
 	// The subscriptions on the other node.
 	complete bool   // they are known
 	number   uint64 // of the latest change
-	patterns map[string]struct{}
-	channels map[uint64]struct{}
+	interests
 
 	// The subscriptions on this node, as far as the other one knows them.
 	confirmed uint64        // number of the latest change that it knows
@@ -39,6 +41,7 @@ type peer struct {
 	announce  bool          // that change awaits its confirmation
 	sentAt    time.Duration // when it was sent
 	all       bool          // the node needs all subscriptions, not only the changes
+	mark      Mark          // of its latest confirmation
 
 	// Messages to the other node.
 	last       uint64     // number of the latest one
@@ -59,6 +62,7 @@ type sent struct {
 	at      time.Duration
 	pub     *Publication // nil if no client waits
 	changes bool         // of CacheTopic
+	stamped *Message     // the message if it has a stamp
 }
 
 // queued is a message for which the window has no room.
@@ -67,8 +71,22 @@ type queued struct {
 	body []byte
 }
 
+// interests are the subscriptions on another node.
+type interests struct {
+	patterns map[string]struct{}
+	channels map[uint64]struct{}
+}
+
+// forget forgets the subscriptions on another node.
+func (h *Hub) forget(p *interests) {
+	for t := range p.patterns {
+		h.patterns.remove(t)
+	}
+	*p = interests{}
+}
+
 // wants reports whether the node has a subscriber for a message.
-func (p *peer) wants(hash uint64, patterns []string) bool {
+func (p *interests) wants(hash uint64, patterns []string) bool {
 	if _, ok := p.channels[hash]; ok {
 		return true
 	}
@@ -144,11 +162,15 @@ func (h *Hub) announce(p *peer) {
 
 // Receive handles a frame from another node.
 func (h *Hub) Receive(from ident.NodeID, f Frame) {
-	p := h.peer(from)
-	if p == nil {
-		return
+	if p := h.peer(from); p.direct() {
+		h.handle(p, f)
 	}
+}
+
+func (h *Hub) handle(p *peer, f Frame) {
 	switch f := f.(type) {
+	case *relayed:
+		h.handleRelayed(p, f)
 	case *whole:
 		if !p.complete || f.number >= p.number {
 			h.replace(p, f)
@@ -166,9 +188,9 @@ func (h *Hub) Receive(from ident.NodeID, f Frame) {
 	case *received:
 		h.handleReceived(p, f)
 	case *question:
-		h.news.Questions = append(h.news.Questions, Asked{From: from, Text: f.text, ticket: f.ticket})
+		h.news.Questions = append(h.news.Questions, Asked{From: p.id, Text: f.text, ticket: f.ticket})
 	case *answer:
-		h.handleAnswer(from, f)
+		h.handleAnswer(p.id, f)
 	}
 }
 
@@ -178,10 +200,9 @@ func (h *Hub) replace(p *peer, f *whole) {
 	for t := range f.patterns {
 		h.patterns.add(t)
 	}
-	for t := range p.patterns {
-		h.patterns.remove(t)
-	}
+	h.forget(&p.interests)
 	p.complete, p.number, p.patterns, p.channels = true, f.number, f.patterns, f.channels
+	h.resume(p)
 	h.endWaits()
 }
 
@@ -211,6 +232,9 @@ func (h *Hub) apply(p *peer, f *changes) {
 func (h *Hub) confirm(p *peer, again bool) {
 	h.frame(p.id)
 	h.out = appendKnown(h.out, p.number, again)
+	if latest := &h.substitute; latest.Number > 0 {
+		h.out = binary.AppendUvarint(binary.AppendUvarint(h.out, latest.Origin), latest.Number)
+	}
 	h.caughtUp(p)
 }
 
@@ -220,7 +244,7 @@ func (h *Hub) handleKnown(p *peer, f *known) {
 	case f.again:
 		p.announce, p.all = false, true
 	case p.announce && f.number == p.announced:
-		p.announce, p.confirmed = false, f.number
+		p.announce, p.confirmed, p.mark = false, f.number, f.mark
 		h.endWaits()
 	}
 	h.announce(p)

@@ -26,18 +26,27 @@ func (h *Hub) Candidates(dst []string, channel []byte) []string {
 }
 
 // Publish sends a message to all other nodes with subscribers for it. It returns false if no node has to answer; then the
-// owner is not notified. Publish keeps no reference to the channel and the payload.
+// owner is not notified. Publish keeps a reference to the message only if it has a stamp.
 func (h *Hub) Publish(pub *Publication) (waits bool) {
 	hash, size := pub.hash(), len(pub.Channel)+len(pub.Payload)
 	substitute, changes := pub.Substitute()
 	if changes {
 		h.substitute = substitute
 	}
+	var stamped *Message
+	if pub.Stamp != nil {
+		stamped = &pub.Message
+	}
+	for _, a := range h.absent {
+		if !changes && a.wants(hash, pub.Patterns) {
+			h.keep(a, sent{size: size, at: h.now, stamped: stamped})
+		}
+	}
 	for _, p := range h.peers {
 		if !p.wants(hash, pub.Patterns) {
 			continue
 		}
-		m := sent{size: size, at: h.now, pub: pub, changes: changes}
+		m := sent{size: size, at: h.now, pub: pub, changes: changes, stamped: stamped}
 		if p.late || pub.Owner == nil {
 			m.pub = nil
 		}

@@ -27,6 +27,8 @@ type Message struct {
 	Channel, Payload []byte
 	// Patterns are the patterns with subscribers on any node that match the channel.
 	Patterns []string
+	// Stamp is set for a message that may be sent more than once. The receiver passes it through Seen.
+	Stamp *Stamp
 }
 
 // hash returns the number by which nodes tell each other of a channel.

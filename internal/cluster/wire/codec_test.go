@@ -56,6 +56,7 @@ func someMessages() []Message {
 		&NodeStatus{Version: "v", Disk: Disk{Size: 1 << 40, Free: 300, Stored: 2, Data: 1, Declines: true, Sync: time.Hour}, LeaveAwaits: []ident.NodeID{nodeID(1)}},
 		&IndexSurvey{Ticket: 300},
 		&IndexReport{Ticket: 300, Indexes: []byte("indexes")},
+		&Invalidations{Origin: 1 << 63, Number: 300},
 		&Busy{Milliseconds: 1750},
 		&Part{Transfer: 300, Size: 1 << 30, Offset: 1 << 22, Data: []byte("data")},
 		&PartRequest{Transfer: 300, Offset: 1 << 22},

@@ -71,6 +71,7 @@
 //	BackupRead          ticket, backup, tablet, index of the cut, cursor (package parts), then a pattern
 //	BackupPage          ticket, the text of a problem, the next cursor, then items (package parts)
 //	BackupNotice        backup, its state (1 byte), tablet
+//	Invalidations       origin and number of the sender's latest message about changed keys (package pubsub)
 //	SyncedWrites        number of synced writes on the sender's disk (8 bytes, big endian): the first message of every
 //	                    frame
 //	Lane                the lane of the frame (1 byte, package links), for the sender's transport: the second message of a frame

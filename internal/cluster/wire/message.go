@@ -59,6 +59,7 @@ const (
 	KindIndexSurvey
 	KindIndexReport
 	KindLane
+	KindInvalidations
 )
 
 // Message is a message from one node to another.
@@ -685,6 +686,8 @@ func decode(kind Kind, body []byte) (any, error) {
 		m = &Part{Transfer: r.Uvarint(), Size: r.Uvarint(), Offset: r.Uvarint(), Data: r.Rest()}
 	case KindPartRequest:
 		m = &PartRequest{Transfer: r.Uvarint(), Offset: r.Uvarint()}
+	case KindInvalidations:
+		m = &Invalidations{r.Uvarint(), r.Uvarint()}
 	case KindBusy:
 		m = &Busy{Milliseconds: r.Uvarint32()}
 	case KindLogFloor:

@@ -27,7 +27,7 @@ type Host interface {
 	Evaluate() *kv.Write
 	// Store passes a result of Evaluate to the store, without a sync.
 	Store(changes *kv.Write) error
-	// Applied reports that the entries of a turn are applied, with their messages for subscribers, or nil.
+	// Applied reports that the entries of a turn are applied, with their messages for subscribers, or nil. It is called once for each batch.
 	Applied(messages *notices.Batch)
 }
 
@@ -177,7 +177,9 @@ func (d *Driver) finishTurn(changes *kv.Write) error {
 		d.core.At(d.host.Now()) // the core measures a heavy write from its proposal on, with its sync
 	}
 	d.core.Applied()
-	d.host.Applied(d.core.Notices().Published())
+	for more := true; more; more = d.core.Notices().HasWork() {
+		d.host.Applied(d.core.Notices().Published())
+	}
 	d.core.BeforeSync(d.send) // replies need not wait for this disk, because their entries are durable on a majority
 	if d.state == Ready {
 		d.persisted()

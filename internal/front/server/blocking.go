@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"errors"
 	"time"
 
@@ -40,7 +41,8 @@ func (c *session) block(b *batch, spec *eval.Spec, args [][]byte, timeout time.D
 		return
 	}
 	defer b.noteReply(k, slots, spec.IsWrite())
-	s := &waitingSession{c: c}
+	s := &waitingSession{c: c, batch: b}
+	c.taker.Consumers = &c.srv.consumers
 	reply, err := c.taker.Take(c.onLoop(), s, args, timeout)
 	if !s.resumed.IsZero() {
 		c.pipeline.Waited()
@@ -63,6 +65,7 @@ func (c *session) block(b *batch, spec *eval.Spec, args [][]byte, timeout time.D
 // waitingSession is a session as a blocking.Session.
 type waitingSession struct {
 	c       *session
+	batch   *batch
 	resumed time.Time // the end of the latest wait
 }
 
@@ -78,6 +81,9 @@ func (s *waitingSession) Allow(cmd request.Command) error {
 func (s *waitingSession) SetBlocked(waits bool) {
 	c := s.c
 	if waits {
+		if c.caching != nil {
+			c.releaseHeld()
+		}
 		c.blocked.Store(&blocked{unblock: make(chan error, 1)})
 		c.srv.blocked.Add(1)
 		return
@@ -92,16 +98,17 @@ func (s *waitingSession) BeforeAttempt(r *request.Request) {
 	c, cmd := s.c, &r.Commands[0]
 	r.Named = c.caching != nil && c.caching.noLoop && cmd.Spec.IsWrite()
 	r.Copies = c.copies(c.srv.backend.Policies(), cmd.Database, cmd.Spec, cmd.Args)
-	if r.Named { // the message about the write may arrive before its origin is known
+	if c.caching != nil { // a message may overtake the reply, and the change that has ended the wait has used up the note of the read
 		c.srv.readers.hold(c.caching)
+		c.noteReads(s.batch, cmd.Spec, cmd.Args)
 	}
 }
 
 // AfterAttempt implements blocking.Session.
 func (s *waitingSession) AfterAttempt(r *request.Request) {
+	s.c.caching.noteRequest(r)
 	if r.Named {
 		s.c.srv.readers.noteOwn(s.c.caching, r.Origin)
-		s.c.releaseHeld()
 	}
 }
 
@@ -131,32 +138,42 @@ func (c *session) unblocked() error {
 
 // clientUnblock implements CLIENT UNBLOCK client-id [TIMEOUT | ERROR].
 func (c *session) clientUnblock(args [][]byte, out []byte) []byte {
-	reason := blocking.ErrTimeout
 	switch {
 	case len(args) > 4:
 		return resp.AppendError(out, errSyntax)
-	case len(args) == 4 && is(args[3], "error"):
-		reason = fanout.Refusal("UNBLOCKED client unblocked via CLIENT UNBLOCK")
-	case len(args) == 4 && !is(args[3], "timeout"):
+	case len(args) == 4 && !is(args[3], "error") && !is(args[3], "timeout"):
 		return resp.AppendError(out, "ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR")
 	}
 	id, ok := resp.ParseInt(args[2])
 	if !ok {
 		return resp.AppendError(out, errNotInteger)
 	}
-	other := c.srv.sessionOf(id)
+	if c.srv.isForeign(id) {
+		return resp.AppendInt(out, c.srv.askForClients(unblockQuestion, args[2:]))
+	}
+	return resp.AppendInt(out, c.srv.unblock(args[2:]))
+}
+
+// unblock executes CLIENT UNBLOCK with valid arguments for a client of this node, and returns its reply.
+func (s *Server) unblock(args [][]byte) int64 {
+	reason := blocking.ErrTimeout
+	if len(args) > 1 && is(args[1], "error") {
+		reason = fanout.Refusal("UNBLOCKED client unblocked via CLIENT UNBLOCK")
+	}
+	id, _ := resp.ParseInt(args[0])
+	other := cmp.Or(s.sessionOf(id), s.sessionOf(s.shortID(id)))
 	if other == nil {
-		return resp.AppendInt(out, 0)
+		return 0
 	}
 	w := other.blocked.Load()
 	if w == nil {
-		return resp.AppendInt(out, 0)
+		return 0
 	}
 	select {
 	case w.unblock <- reason:
 		other.task.Wake()
-		return resp.AppendInt(out, 1)
+		return 1
 	default:
-		return resp.AppendInt(out, 0)
+		return 0
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/quorddb/quord/internal/base/loop"
 	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -17,12 +18,18 @@ import (
 // then keep the older value from the reply.
 
 const (
-	// maxHeld is the number of messages that wait for the replies of a batch. Beyond it, the client is told to forget all keys.
-	maxHeld = 1024
+	// maxHeld bounds the bytes of the messages that wait for a client, with heldKey for each key besides its name. Beyond it, the client
+	// is told to forget all keys.
+	maxHeld, heldKey = 16 << 20, 64
+	// maxHeldMessages bounds their number in the same way, because a key keeps its whole message in memory.
+	maxHeldMessages = 1024
+	// These begin the message to a client with RESP3, and that to a subscriber with RESP2.
+	invalidate           = ">2\r\n$10\r\ninvalidate\r\n"
+	invalidateSubscriber = ">3\r\n$7\r\nmessage\r\n$20\r\n__redis__:invalidate\r\n"
 	// maxOwn is the number of its latest writes that a client with NOLOOP is certainly not told of, if the messages come late.
 	maxOwn = 1024
 	// maxOrigins bounds readers.numbers. Beyond it, the next message of each origin makes clients forget all keys.
-	maxOrigins = 4096
+	maxOrigins = 16384
 )
 
 // readers knows which clients have read which keys since the last change.
@@ -34,12 +41,28 @@ type readers struct {
 	caches  map[uint32]*caching // guarded by mu: by number
 	latest  uint32              // guarded by mu: number of the latest cache
 	numbers map[uint64]uint64   // guarded by mu: of the last message of each origin
+	waiting []*loop.Task        // guarded by mu: the sessions that wait for a higher number
 }
 
-// start gives a client with CLIENT TRACKING a number. r.mu is held.
-func (r *readers) start(t *caching) {
-	if r.caches == nil {
-		r.caches, r.numbers = map[uint32]*caching{}, map[uint64]uint64{}
+// advance notes that no client needs the messages up to some marks any longer. r.mu is held.
+func (r *readers) advance(marks ...pubsub.Mark) {
+	if r.numbers == nil || len(r.numbers) >= maxOrigins {
+		r.numbers = map[uint64]uint64{}
+	}
+	for _, m := range marks {
+		r.numbers[m.Origin] = max(r.numbers[m.Origin], m.Number)
+	}
+	for _, task := range r.waiting {
+		task.Wake()
+	}
+	r.waiting = nil
+}
+
+// start gives a client with CLIENT TRACKING a number. The first such client needs no message up to the earlier marks. r.mu is held.
+func (r *readers) start(t *caching, earlier ...pubsub.Mark) {
+	if len(r.caches) == 0 {
+		r.caches = map[uint32]*caching{}
+		r.advance(earlier...)
 	}
 	r.latest++
 	for r.caches[r.latest] != nil { // after 2³² caches
@@ -59,10 +82,14 @@ type caching struct {
 	prefixes                         []string // sorted
 	redirect                         int64    // the client that gets the messages; 0 means this one
 
-	next string // yes or no after CLIENT CACHING; belongs to the session's goroutine
+	// These belong to the session's goroutine.
+	next     string // yes or no after CLIENT CACHING
+	written  written
+	planning bool // the keys of the batch's last command are noted, and its reply is not due yet
 
-	holds bool                  // guarded by readers.mu: messages wait for the replies of the batch
-	held  [][]pubsub.ChangedKey // guarded by readers.mu: their keys; nil stands for all keys
+	holds     bool                  // guarded by readers.mu: messages wait for the replies of the batch
+	held      [][]pubsub.ChangedKey // guarded by readers.mu: their keys; nil stands for all keys
+	heldBytes int                   // guarded by readers.mu
 
 	own ownWrites // guarded by readers.mu: of a session with NOLOOP
 }
@@ -102,8 +129,10 @@ func (s *Server) HasCaches() bool { return s.readers.clients.Load() > 0 }
 
 // ForgetCaches tells all clients with a cache to forget all keys.
 func (s *Server) ForgetCaches() {
+	earlier := s.earlierChanges()
 	s.readers.mu.Lock()
 	defer s.readers.mu.Unlock()
+	s.readers.advance(earlier...)
 	s.forgetAll()
 }
 
@@ -120,14 +149,11 @@ func (s *Server) forgetKeys(changed *pubsub.ChangedKeys) {
 	r := &s.readers
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	lost := changed.Number > r.numbers[changed.Origin]+1
+	r.advance(pubsub.Mark{Origin: changed.Origin, Number: changed.Number})
 	if len(r.caches) == 0 {
 		return
 	}
-	if len(r.numbers) >= maxOrigins {
-		clear(r.numbers)
-	}
-	lost := changed.Number != r.numbers[changed.Origin]+1
-	r.numbers[changed.Origin] = changed.Number
 	if changed.All || lost {
 		s.forgetAll()
 		return
@@ -187,17 +213,18 @@ func (r *readers) hold(t *caching) {
 func (t *caching) tellChanged(keys []pubsub.ChangedKey) {
 	c := t.session
 	if t.holds {
-		if keys == nil || len(t.held) >= maxHeld {
-			t.held, keys = t.held[:0], nil
+		for _, key := range keys {
+			t.heldBytes += len(key.Name) + heldKey
+		}
+		if keys == nil || t.heldBytes > maxHeld || len(t.held) >= maxHeldMessages {
+			t.held, t.heldBytes, keys = nil, 0, nil
 		}
 		t.held = append(t.held, keys)
 		return
 	}
-	if t.noLoop && keys != nil {
-		keys = slices.DeleteFunc(keys, func(k pubsub.ChangedKey) bool { return t.own.has(k.Origin) })
-		if len(keys) == 0 {
-			return
-		}
+	keys = t.withoutOwn(keys)
+	if keys != nil && len(keys) == 0 {
+		return
 	}
 	to, redirected := c, t.redirect != 0
 	if redirected {
@@ -209,31 +236,40 @@ func (t *caching) tellChanged(keys []pubsub.ChangedKey) {
 		}
 		return
 	}
-	for {
-		// A message of Redis names one key. Clients accept several, but not all of them in RESP2.
-		var text []byte
-		switch {
-		case to.resp.Load() == 3:
-			text = resp.AppendBulk([]byte(">2\r\n"), "invalidate")
-		case redirected && to.isSubscriber():
-			text = resp.AppendBulk(resp.AppendBulk([]byte(">3\r\n"), "message"), "__redis__:invalidate")
-		default:
+	head := invalidate
+	if to.resp.Load() != 3 {
+		if !redirected || !to.isSubscriber() {
 			return // in RESP2, only subscribers expect messages
 		}
-		if keys == nil {
-			to.push(newMessage(resp.AppendNull(text)))
-			return
-		}
-		to.push(newPush(resp.AppendBulk(resp.AppendArray(text, 1), keys[0].Name)))
-		if keys = keys[1:]; len(keys) == 0 {
-			return
-		}
+		head = invalidateSubscriber
 	}
+	if keys == nil || to.outbox.size() > maxHeld {
+		to.push(newMessage(resp.AppendNull([]byte(head))))
+		return
+	}
+	m := new(message) // one for all keys, which may be thousands
+	for _, key := range keys {
+		start := len(m.encoded)
+		m.encoded = appendInvalidation(m.encoded, head, key.Name)
+		m.resp2 = append(append(m.resp2, '*'), m.encoded[start+1:]...)
+	}
+	to.push(m)
+}
+
+// appendInvalidation appends the message about one key. Clients accept several keys in one, but not all of them in RESP2.
+func appendInvalidation(out []byte, head string, key []byte) []byte {
+	return resp.AppendBulk(resp.AppendArray(append(out, head...), 1), key)
+}
+
+// withoutOwn removes the keys that a client with NOLOOP has changed itself. readers.mu is held.
+func (t *caching) withoutOwn(keys []pubsub.ChangedKey) []pubsub.ChangedKey {
+	return slices.DeleteFunc(keys, func(k pubsub.ChangedKey) bool { return t.noLoop && t.own.has(k.Origin) })
 }
 
 // noteReads notes the keys that a command reads, before it is executed in a batch.
 func (c *session) noteReads(b *batch, spec *eval.Spec, args [][]byte) {
 	t := c.caching
+	t.planning = true
 	if t.noLoop {
 		b.caching = t
 	}
@@ -274,11 +310,16 @@ func (c *session) releaseHeld() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	t := c.caching
-	held := t.held
-	t.holds, t.held = false, nil
-	for _, keys := range held {
+	t.holds = false
+	for _, keys := range t.takeHeld() {
 		t.tellChanged(keys)
 	}
+}
+
+// takeHeld removes the held messages. readers.mu is held.
+func (t *caching) takeHeld() (held [][]pubsub.ChangedKey) {
+	held, t.held, t.heldBytes = t.held, nil, 0
+	return held
 }
 
 // stopCaching ends CLIENT TRACKING.

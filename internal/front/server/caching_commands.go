@@ -70,15 +70,15 @@ func (c *session) clientTracking(args [][]byte, out []byte) []byte {
 		}
 		c.srv.readers.clients.Add(1)
 	}
-	r := &c.srv.readers
+	r, earlier := &c.srv.readers, c.srv.earlierChanges()
 	r.mu.Lock()
 	if c.caching == nil {
-		r.start(&wanted)
+		r.start(&wanted, earlier...)
 	} else {
 		wanted.number = c.caching.number
 		r.caches[wanted.number] = &wanted
 		wanted.holds, wanted.held = c.caching.holds, c.caching.held
-		wanted.own = c.caching.own
+		wanted.heldBytes, wanted.own, wanted.written = c.caching.heldBytes, c.caching.own, c.caching.written
 	}
 	wanted.prefixes = prefixes
 	c.caching = &wanted

@@ -3,6 +3,7 @@ package server
 import (
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/quorddb/quord/internal/cluster/pubsub"
@@ -229,4 +230,33 @@ func TestAChangeRightAfterTheOwnOneIsTold(t *testing.T) {
 	s.Deliver(&m)
 	c.told(`["invalidate" ["a"]]`)
 	c.want(`"PONG"`, "PING")
+}
+
+// leaderMarks is a ChangeMarks with one leader, whose message 5 precedes the first cache. It calls written after each write.
+type leaderMarks struct{ written func() uint64 }
+
+func (*leaderMarks) EarlierChanges() []pubsub.Mark { return []pubsub.Mark{{Origin: 7, Number: 5}} }
+
+func (l *leaderMarks) AnnouncedChanges() []pubsub.Mark {
+	return []pubsub.Mark{{Origin: 7, Number: l.written()}}
+}
+
+// node-redis reads its cache as soon as its write has a reply. The first message of a leader names the key, and a lost one empties the cache.
+func TestAWriteWaitsForItsInvalidations(t *testing.T) {
+	for _, lost := range []bool{false, true} {
+		marks := new(leaderMarks)
+		s := newTestServer(t, Config{Marks: marks}, newFakeNode(t, 1))
+		marks.written = sync.OnceValue(func() uint64 {
+			if !lost {
+				s.changed(6, "a")
+			}
+			return 6
+		})
+		c := s.dial()
+		c.do("HELLO", "3")
+		c.want(`"OK"`, "CLIENT", "TRACKING", "ON")
+		c.do("GET", "a")
+		c.want(`"OK"`, "SET", "a", "1")
+		c.want(map[bool]string{false: `["invalidate" ["a"]]`, true: `["invalidate" (nil)]`}[lost], "PING")
+	}
 }

@@ -156,7 +156,7 @@ func (s *Server) connections() []admin.Connection {
 
 // clientList implements CLIENT LIST, with filters that must all match.
 func (c *session) clientList(args [][]byte, out []byte) []byte {
-	f := clientFilter{asking: c, badID: "ERR Invalid client ID"}
+	f := clientFilter{srv: c.srv, asking: c, badID: "ERR Invalid client ID"}
 	if problem := f.parse(args[2:]); problem != "" {
 		return resp.AppendError(out, problem)
 	}
@@ -185,15 +185,19 @@ func (c *session) clientKill(args [][]byte, out []byte) []byte {
 		}
 		return resp.AppendError(out, "ERR No such client")
 	}
-	f := clientFilter{asking: c, skipMe: true, badID: "ERR client-id should be greater than 0"}
+	f := clientFilter{srv: c.srv, asking: c, skipMe: true, badID: "ERR client-id should be greater than 0"}
 	if problem := f.parse(args[2:]); problem != "" {
 		return resp.AppendError(out, problem)
+	}
+	var elsewhere int64
+	if len(f.ids) <= maxForeignIDs && slices.ContainsFunc(f.ids, c.srv.isForeign) {
+		elsewhere = c.srv.askForClients(killQuestion, args[2:])
 	}
 	found := f.find(c.srv.cfg.Now())
 	for _, o := range found {
 		c.end(o)
 	}
-	return resp.AppendInt(out, int64(len(found)))
+	return resp.AppendInt(out, int64(len(found))+elsewhere)
 }
 
 // end closes another session immediately, and the current one after its reply.

@@ -15,10 +15,12 @@ import (
 // clientFilter selects the sessions for CLIENT LIST and CLIENT KILL. It looks at their lines in CLIENT LIST, so that a filter
 // always agrees with what the operator sees.
 type clientFilter struct {
-	asking *session
+	srv    *Server
+	asking *session // nil for the question of another node
 	skipMe bool
 	badID  string // the error for an invalid id
 	tests  []clientTest
+	ids    []int64 // of the filters ID
 }
 
 // clientTest reports whether a session is selected. field returns a value of its line.
@@ -26,7 +28,7 @@ type clientTest func(field func(name string) string) bool
 
 // find returns the sessions that pass all tests.
 func (f *clientFilter) find(now time.Time) []*session {
-	return slices.DeleteFunc(f.asking.srv.all(), func(o *session) bool {
+	return slices.DeleteFunc(f.srv.all(), func(o *session) bool {
 		if o == f.asking && f.skipMe {
 			return true
 		}
@@ -66,7 +68,11 @@ func (f *clientFilter) parse(words [][]byte) (problem string) {
 			if test == nil {
 				return f.badID
 			}
-		case name == "user" && f.asking.srv.users.Find(string(words[1])) == nil:
+			for i := 0; i < used && !negated; i++ {
+				id, _ := resp.ParseInt(words[1+i])
+				f.ids = append(f.ids, id)
+			}
+		case name == "user" && f.srv.users.Find(string(words[1])) == nil:
 			return fmt.Sprintf("ERR No such user '%.128s'", words[1])
 		case negated && (name == "maxage" || name == "idle"):
 			return errSyntax

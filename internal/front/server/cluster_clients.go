@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -12,16 +13,18 @@ import (
 )
 
 // Behind one address, programs expect CLIENT LIST to show all clients: BullMQ finds its workers by their names. So from
-// format.ClusterClients on, it adds the named clients of the other nodes. CLIENT KILL, UNBLOCK and TRACKING ... REDIRECT stay local.
-// They cannot hit a wrong client, because the high bits of an id tell its node.
+// format.ClusterClients on, it adds the named clients of the other nodes. The high bits of an id tell its node,
+// so CLIENT KILL ID and CLIENT UNBLOCK reach it there. Other filters and TRACKING ... REDIRECT stay local.
 
 const (
 	// The low countBits of an id count the connections of a node. Ids stay below 2⁵³, so that JavaScript and Lua hold them exactly.
 	countBits = 32
 	maxNumber = 1<<(53-countBits) - 1
 
-	clientsQuestion = "clients"
-	// clientsPatience is how long CLIENT LIST waits for a node.
+	clientsQuestion, killQuestion, unblockQuestion = "clients", "kill", "unblock"
+	// maxForeignIDs bounds the ids of a CLIENT KILL that goes to other nodes, because each of them parses it.
+	maxForeignIDs = 1 << 16
+	// clientsPatience is how long these commands wait for a node.
 	clientsPatience = time.Second
 	// The lines of one node take up to maxNodeLines bytes, and those of all other nodes up to maxClusterLines.
 	maxNodeLines, maxClusterLines = 4 << 20, 32 << 20
@@ -60,9 +63,7 @@ func (s *Server) namedClients(room int64) []byte {
 		if !named {
 			continue
 		}
-		// A client that connected in an older format has an id without the high bits, which another node may have given too.
-		_, rest, _ := strings.Cut(c.describe(now), " ")
-		line := "id=" + strconv.FormatInt(c.id|s.idBase.Load(), 10) + " " + rest + node
+		line := s.describeForOthers(c, now) + node
 		if int64(len(lines)+len(line)) > min(room, maxNodeLines) {
 			break
 		}
@@ -87,4 +88,57 @@ func (c *session) otherClients() (lines []string) {
 		}
 	}
 	return lines
+}
+
+// describeForOthers returns a line of CLIENT LIST with the id that other nodes know. A client that connected in an older format has an id
+// without the high bits, which another node may have given too.
+func (s *Server) describeForOthers(c *session, now time.Time) string {
+	_, rest, _ := strings.Cut(c.describe(now), " ")
+	return "id=" + strconv.FormatInt(c.id|s.idBase.Load(), 10) + " " + rest
+}
+
+// shortID returns an id without its high bits, if these name this node. Otherwise it returns the id.
+func (s *Server) shortID(id int64) int64 {
+	if base := s.idBase.Load(); id>>countBits == base>>countBits {
+		return id - base
+	}
+	return id
+}
+
+// isForeign reports whether an id names another node.
+func (s *Server) isForeign(id int64) bool { return s.shortID(id)>>countBits > 0 }
+
+// askForClients passes the arguments of CLIENT KILL or UNBLOCK to the other nodes, and returns the sum of their replies.
+func (s *Server) askForClients(question string, args [][]byte) (sum int64) {
+	text := resp.AppendCommand(nil, append([][]byte{[]byte("client"), []byte(question)}, args...)...)
+	for _, answer := range s.backend.AskAll(text, clientsPatience) {
+		if v, _, err := resp.Parse(answer); err == nil && v.Kind == ':' { // an older version does not know the question
+			n, _ := v.Int()
+			sum += n
+		}
+	}
+	return sum
+}
+
+// answerForClients answers askForClients.
+func (s *Server) answerForClients(question string, values []resp.Value) (n int64) {
+	args := make([][]byte, len(values))
+	for i, v := range values {
+		args[i] = v.Text
+	}
+	if question == unblockQuestion {
+		return s.unblock(args)
+	}
+	f := clientFilter{srv: s, badID: errSyntax}
+	if f.parse(args) != "" || s.idBase.Load() == 0 {
+		return 0
+	}
+	for _, id := range f.ids {
+		c := cmp.Or(s.sessionOf(id), s.sessionOf(s.shortID(id)))
+		if c != nil && !c.killed.Load() && f.passes(s.describeForOthers(c, s.cfg.Now())) {
+			c.kill()
+			n++
+		}
+	}
+	return n
 }

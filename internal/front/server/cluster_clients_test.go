@@ -38,7 +38,7 @@ func TestClientListShowsTheNamedClientsOfOtherNodes(t *testing.T) {
 	peer.dial().want(`"OK"`, "CLIENT", "SETNAME", "late")
 	wantList("1 ; 9007194959773697 early node=peer; 9007194959773699 late node=peer")
 	wantList("9007194959773699 late node=peer", "NAME", "late")
-	c.want("(integer) 0", "CLIENT", "KILL", "ID", "9007194959773697", "SKIPME", "no")
+	c.want("(integer) 0", "CLIENT", "KILL", "ID", "9007194959773697", "SKIPME", "no", "NOT-NAME", "early")
 	c.want(`"OK"`, "CONFIG", "SET", "clients", "own")
 	wantList("1 ")
 
@@ -49,4 +49,27 @@ func TestClientListShowsTheNamedClientsOfOtherNodes(t *testing.T) {
 	peer.lastCount = math.MaxUint32
 	peer.mu.Unlock()
 	peer.dial().want("(integer) 9007194959773700", "CLIENT", "ID")
+}
+
+// Behind a load balancer, a program ends the wait of its worker through any node.
+func TestAnIDReachesItsNode(t *testing.T) {
+	ownNode := newFakeNode(t, 1)
+	peer := newTestServer(t, Config{}, newFakeNode(t, 1))
+	ownNode.peer = peer.Server
+	own := newTestServer(t, Config{}, ownNode)
+	own.SetMember(1, 3)
+	peer.SetMember(2, 3)
+	c, worker := own.dial(), peer.dial()
+	worker.do("CLIENT", "SETNAME", "worker")
+	id := strings.TrimPrefix(worker.do("CLIENT", "ID"), "(integer) ")
+	c.want("(integer) 0", "CLIENT", "UNBLOCK", id)
+	worker.send([]byte("BLPOP q 0\r\n"))
+	peer.waitForBlocked(1)
+	c.want("(integer) 1", "CLIENT", "UNBLOCK", id, "ERROR")
+	worker.told("(error) UNBLOCKED client unblocked via CLIENT UNBLOCK")
+	c.want("(integer) 0", "CLIENT", "KILL", "NAME", "worker")
+	c.want("(integer) 0", "CLIENT", "KILL", "ID", "1", "12884901889") // the same count without a node, and at a third one
+	c.want("(integer) 1", "CLIENT", "KILL", "ID", id, id, "SKIPME", "no")
+	waitFor(t, func() bool { return len(peer.all()) == 0 })
+	c.want(`"PONG"`, "PING")
 }

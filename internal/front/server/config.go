@@ -32,6 +32,8 @@ type Config struct {
 	Saver *operator.Saver `json:"-"`
 	// Searches holds the parsed searches, which sessions share with the leaders on this node. It may be nil.
 	Searches *ft.Commands `json:"-"`
+	// Marks tells which messages about changed keys to expect; it may be nil.
+	Marks ChangeMarks `json:"-"`
 	// Families gets the commands of clients; it may be nil.
 	Families *family.Detector `json:"-"`
 	// Loops run the sessions; nil means goroutines.

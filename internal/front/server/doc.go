@@ -60,7 +60,7 @@
 // # Caches in clients
 //
 // readers notes which client with CLIENT TRACKING has read which keys. When a leader publishes changed keys, Deliver tells these clients
-// to forget them (caching.go).
+// to forget them (caching.go). A session waits for the invalidations of its own writes (own_writes.go).
 //
 // # Invariants
 //
@@ -101,7 +101,7 @@
 //   - a published message: batch.publish (publish.go). Then Hub.Publish (cluster/pubsub, publish.go) sends it to other nodes; Server.Deliver
 //     (publish.go) gives it to the subscribers on a node.
 //   - a new subscription: Hub.Subscribe (cluster/pubsub, hub.go). Then topics.subscribe (topics.go), when the other nodes know it.
-//   - messages of a transaction or a script: Notices.PublishEvents (serving/notices, notices.go) at the leader. The session publishes only those of
+//   - messages of a transaction or a script: Notices.Applied (serving/notices, notices.go) at the leader. The session publishes only those of
 //     transactions without a commit, and those before format 5: batch.publishAll (exec.go), or batch.Effect (scripts.go).
 //   - a client comes from another node with a token: session.quordSession (level.go). Then Core.AdoptSession (session_token.go).
 package server

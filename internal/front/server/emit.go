@@ -12,6 +12,7 @@ import (
 
 // emit appends the replies of all calls to the output in order, and counts them.
 func (c *session) emit(b *batch, start time.Time) error {
+	c.caching.awaitOwnChanges() // before a long reply leaves
 	took := time.Since(start)
 	if b.resumed.After(start) {
 		c.noteSlow(b, time.Since(b.resumed))
@@ -56,6 +57,8 @@ func (c *session) emit(b *batch, start time.Time) error {
 			b.drop(k)
 		}
 	}
+	c.caching.awaitOwnChanges() // replyOf may have executed further writes
+	b.out = c.caching.appendHeld(b.out)
 	counting.end()
 	c.commands.Add(int64(len(b.calls)))
 	c.srv.counted.commands.Add(uint64(len(b.calls)))

@@ -55,6 +55,7 @@ func (c *session) planExec(b *batch, k *call) {
 				c.clientCaching(t.queue[i].args, nil)
 			}
 			c.noteReads(b, t.queue[i].entry.spec, t.queue[i].args)
+			c.caching.noteWrite(p.database, t.queue[i].entry.spec, t.queue[i].args)
 		}
 	}
 	if p.publishes && p.TakesMessages(c.srv.backend.Format()) {

@@ -86,6 +86,13 @@ func (o *outbox) add(m *message, replies *budget.Budget, limit int) bool {
 	return true
 }
 
+// size returns the bytes that wait.
+func (o *outbox) size() int {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.bytes
+}
+
 // take removes the messages that are sent next: one, or several short ones. o.mu is held.
 func (o *outbox) take() []queuedMessage {
 	n, size := 0, 0

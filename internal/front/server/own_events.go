@@ -10,7 +10,7 @@ import (
 // Receive is Deliver for the message of another node. With the setting cluster-events own, a cluster-aware client gets no keyspace
 // notification of another node, because it subscribes at that node, too.
 func (s *Server) Receive(m *pubsub.Message) (clients int) {
-	if !s.params.Load().ownEvents || !isKeyspaceEvent(m) {
+	if !s.params.Load().ownEvents || m.Stamp != nil || !isKeyspaceEvent(m) {
 		return s.Deliver(m)
 	}
 	clients = pushToPlain(s.topics.find(pubsub.Channel, m.Channel), []byte("message"), m.Channel, m.Payload)

@@ -27,8 +27,11 @@ func (c *session) plan(b *batch, cmd resp.Command) {
 	if k.kind == inlineCall {
 		k.from, k.to = b.mark, len(b.inline)
 	}
-	if c.caching != nil && !c.transaction.open && k.entry.name != "client|caching" {
-		c.caching.next = ""
+	if t := c.caching; t != nil {
+		t.planning = false
+		if !c.transaction.open && k.entry.name != "client|caching" {
+			t.next = ""
+		}
 	}
 	if k.rejected && c.transaction.open {
 		c.refuseTransaction()
@@ -138,6 +141,7 @@ func (c *session) decide(b *batch, k *call, cmd resp.Command) {
 		c.srv.cfg.Families.Note(&c.families, uint8(c.database.Load()), spec, cmd.Args)
 		if c.caching != nil {
 			c.noteReads(b, spec, cmd.Args)
+			c.caching.noteWrite(uint8(c.database.Load()), spec, cmd.Args)
 		}
 		if spec.Blocking != nil {
 			if timeout, waits := spec.Blocking.Timeout(cmd.Args); waits {
@@ -158,6 +162,9 @@ func (c *session) decide(b *batch, k *call, cmd resp.Command) {
 	c.last.Store(k.entry) // CLIENT LIST shows the current command
 	if k.entry.asksTablets && b.refuses(k, slot.All, spec.IsWrite()) {
 		return
+	}
+	if c.caching != nil {
+		c.caching.noteWrite(uint8(c.database.Load()), spec, cmd.Args)
 	}
 	b.inline = k.entry.handle(c, cmd.Args, b.inline)
 	if k.entry.waits {

@@ -17,11 +17,11 @@ func (s *Server) Deliver(m *pubsub.Message) (clients int) {
 	}
 	var body []byte
 	if t := s.topics.find(m.Kind, m.Channel); t != nil {
-		clients += s.push(t, encodeFor(t, m, &body))
+		clients += s.push(t, encodeFor(t, m, &body), m.Stamp)
 	}
 	for _, p := range m.Patterns {
 		if t := s.topics.find(pubsub.Pattern, []byte(p)); t != nil {
-			clients += s.push(t, encodeFor(t, m, &body))
+			clients += s.push(t, encodeFor(t, m, &body), m.Stamp)
 		}
 	}
 	return clients
@@ -60,11 +60,15 @@ func appendBody(text []byte, m *pubsub.Message) []byte {
 }
 
 // push sends a message to all subscribers of a topic, and returns their number.
-func (s *Server) push(t *topic, message *message) (clients int) {
+func (s *Server) push(t *topic, message *message, stamp *pubsub.Stamp) (clients int) {
 	t.mu.Lock()
 	t.idle = t.idle[:0]
 	wait := false
 	for _, sub := range t.subscriptions {
+		if !sub.gets(stamp) {
+			continue
+		}
+		clients++
 		idle, crowded := sub.session.enqueue(message)
 		if idle {
 			t.idle = append(t.idle, sub.session)
@@ -73,7 +77,6 @@ func (s *Server) push(t *topic, message *message) (clients int) {
 	}
 	s.couriers.add(t.idle...)
 	clear(t.idle)
-	clients = len(t.subscriptions)
 	t.mu.Unlock()
 	if wait {
 		s.couriers.catchUp()

@@ -86,6 +86,10 @@ func (s *Server) Answer(question []byte) []byte {
 			room, _ := resp.ParseInt(args[0].Text)
 			return s.namedClients(room)
 		}
+	case killQuestion, unblockQuestion:
+		if len(args) > 0 {
+			return resp.AppendInt(nil, s.answerForClients(string(v.Elems[1].Text), args))
+		}
 	case hotKeysQuestion:
 		return hot.AppendReport(nil, s.hot.Metrics().Hottest)
 	case reportQuestion:

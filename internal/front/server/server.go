@@ -22,6 +22,7 @@ import (
 	"github.com/quorddb/quord/internal/front/users"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/serving/blocking"
 	"github.com/quorddb/quord/internal/serving/fanout"
 	"github.com/quorddb/quord/internal/serving/gather"
 	"github.com/quorddb/quord/internal/serving/hot"
@@ -30,16 +31,17 @@ import (
 
 // Server serves clients on any number of listeners.
 type Server struct {
-	cfg      Config
-	backend  Backend
-	operator *operator.Operator
-	reports  *report.Reports
-	usage    *usage.Meter
-	table    map[*eval.Spec]*entry
-	unknown  *entry // counts commands that are not in the table
-	batches  sync.Pool
-	started  time.Time
-	runID    string // random for each start, so that monitoring notices a restart
+	cfg       Config
+	backend   Backend
+	operator  *operator.Operator
+	reports   *report.Reports
+	usage     *usage.Meter
+	table     map[*eval.Spec]*entry
+	unknown   *entry // counts commands that are not in the table
+	batches   sync.Pool
+	started   time.Time
+	consumers blocking.Consumers
+	runID     string // random for each start, so that monitoring notices a restart
 
 	users  *users.Directory
 	params atomic.Pointer[parameters]

@@ -105,7 +105,7 @@ var handlers = map[string]handler{
 
 // barriers are the commands of the Session that depend on earlier commands of the pipeline, or whose reply separates
 // messages to the client (see outbox).
-var barriers = map[string]bool{"info": true, "hello": true, "reset": true, "monitor": true, "quord.session": true, "quord.follow": true, "client|tracking": true, "client|list": true, "acl|log": true, "auth": true, "bgsave": true}
+var barriers = map[string]bool{"info": true, "hello": true, "reset": true, "monitor": true, "quord.session": true, "quord.follow": true, "client|tracking": true, "client|list": true, "client|kill": true, "client|unblock": true, "acl|log": true, "auth": true, "bgsave": true}
 
 // waitForGroups are the commands of the Session that wait for tablets or for the system group. They are barriers, too.
 var waitForGroups = map[string]bool{"wait": true, "waitaof": true, "watch": true, "config|set": true, "acl|setuser": true, "acl|deluser": true, "save": true}

@@ -3,6 +3,7 @@ package server
 import (
 	"hash/maphash"
 	"sync"
+	"time"
 
 	"github.com/quorddb/quord/internal/cluster/pubsub"
 )
@@ -36,7 +37,13 @@ type topic struct {
 type subscription struct {
 	topic   *topic
 	session *session
+	since   time.Time
 	at      int // guarded by topic.mu: index in topic.subscriptions
+}
+
+// gets reports whether the subscription gets a message with a stamp, which may be nil.
+func (s *subscription) gets(stamp *pubsub.Stamp) bool {
+	return stamp == nil || !stamp.Again || stamp.Reaches(s.since, time.Now())
 }
 
 func newTopics() *topics { return &topics{seed: maphash.MakeSeed()} }
@@ -66,7 +73,7 @@ func (t *topics) subscribe(c *session, to pubsub.Topic) *subscription {
 	x.clients++
 	s.mu.Unlock()
 
-	sub := &subscription{topic: x, session: c}
+	sub := &subscription{topic: x, session: c, since: time.Now()}
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	sub.at = len(x.subscriptions)

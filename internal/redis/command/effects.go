@@ -78,10 +78,19 @@ func reportFlush(v eval.View, s *eval.Spec, args [][]byte, reply []byte) {
 	}
 }
 
-// evalPublish publishes a message after its script or transaction is committed. The number of its subscribers is unknown until then, so the
-// reply is 0.
+// Audience is a View that knows the receivers of some channels.
+type Audience interface {
+	// Receivers returns the number that the leader has counted for a channel or a shard channel, or 0.
+	Receivers(channel []byte, shard bool) int64
+}
+
+// evalPublish publishes a message after its script or transaction is committed. All replicas must agree on the reply, so it is the count in
+// the log entry.
 func evalPublish(v eval.View, args [][]byte, out []byte) []byte {
 	v.Spend(effectWork + 4*len(args[1]) + 4*len(args[2]))
 	v.Emit(args...)
+	if a, ok := v.(Audience); ok && v.Format().Has(format.CountedReceivers) {
+		return resp.AppendInt(out, a.Receivers(args[1], eval.EqualFold(args[0], "spublish")))
+	}
 	return resp.AppendInt(out, 0)
 }

@@ -66,22 +66,42 @@ func (c catalog) clear() {
 	c.v.Libraries().DeleteRange([]byte{libraryText}, []byte{libraryText + 1})
 }
 
-// find returns a function and its library. The names of functions ignore case.
+// FunctionRef tells where a function is defined.
+type FunctionRef struct {
+	// Digest is that of the library.
+	Digest            script.Digest
+	library, function string
+}
+
+// FindFunction looks up a function, whose name ignores case.
+func FindFunction(v eval.View, name []byte) (f FunctionRef, found bool) {
+	ref, found := v.Libraries().Get(under(libraryOf, string(bytes.ToLower(name))))
+	if found {
+		n := copy(f.Digest[:], ref)
+		f.library, f.function = string(ref[n+1:n+1+int(ref[n])]), string(ref[n+1+int(ref[n]):])
+	}
+	return f, found
+}
+
+// Text returns the text of the function's library.
+func (f *FunctionRef) Text(v eval.View) []byte {
+	text, _ := v.Libraries().Get(under(libraryText, f.library))
+	return text
+}
+
+// find returns a function and its library.
 func (c catalog) find(name []byte) (*script.Library, *script.Function) {
-	ref, ok := c.v.Libraries().Get(under(libraryOf, string(bytes.ToLower(name))))
+	ref, ok := FindFunction(c.v, name)
 	if !ok {
 		return nil, nil
 	}
-	var d script.Digest
-	n := copy(d[:], ref)
-	library, function := string(ref[n+1:n+1+int(ref[n])]), string(ref[n+1+int(ref[n]):])
-	text, _ := c.v.Libraries().Get(under(libraryText, library))
+	d, text := ref.Digest, ref.Text(c.v)
 	c.v.CountCompilation(d, len(text))
 	l, err := script.CompileLibraryAs(d, text, versionOfScripts(c.v))
 	if err != nil {
 		return nil, nil
 	}
-	return l, l.Function(function)
+	return l, l.Function(ref.function)
 }
 
 // add stores a library. problem is the text of an error, after which the command must undo its changes.

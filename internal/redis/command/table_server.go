@@ -101,7 +101,7 @@ var clientSubcommands = []*eval.Spec{
 		Arguments: clientFilters(clientTypeArg),
 	},
 	{
-		Name: "kill", Summary: "Closes connections of this node.", Since: "2.4.0",
+		Name: "kill", Summary: "Closes connections of this node, or of any node by their ids.", Since: "2.4.0",
 		Complexity: "O(N) where N is the number of connections.",
 		Arity:      -3, Flags: operator, Categories: eval.ConnectionCategory,
 		Arguments: []eval.Argument{{Name: "filter", Type: "oneof", Arguments: []eval.Argument{
@@ -132,7 +132,7 @@ var clientSubcommands = []*eval.Spec{
 		Arity:      2, Flags: operator, Categories: eval.ConnectionCategory,
 	},
 	{
-		Name: "unblock", Summary: "Ends the wait of a client of this node for data or replicas.", Since: "5.0.0", Complexity: eval.Constant,
+		Name: "unblock", Summary: "Ends the wait of a client for data or replicas.", Since: "5.0.0", Complexity: eval.Constant,
 		Arity: -3, Flags: operator, Categories: eval.ConnectionCategory,
 		Arguments: []eval.Argument{{Name: "client-id", Type: "integer"}, eval.Choice("unblock-type", eval.Word("TIMEOUT"), eval.Word("ERROR"))},
 	},

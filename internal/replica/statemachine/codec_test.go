@@ -110,7 +110,9 @@ func FuzzEntry(f *testing.F) {
 	e.Commands = []request.Command{words("SET", "a", "1"), words("GET", "a"), words("INCR", "n")}
 	e.Commands[1].Enclosed = 2
 	f.Add(e.Encode())
-	e.Kind = Expiry
+	e.Publishing = Publishing{Receivers: Receivers{1 << 63: 300, 5: 1}, Messages: []byte("m")}
+	f.Add(e.Encode())
+	e.Kind, e.Publishing = Expiry, Publishing{}
 	e.Commands = []request.Command{words("a", "b")}
 	f.Add(e.Encode())
 	e.Kind = Dismissal

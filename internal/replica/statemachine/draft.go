@@ -88,6 +88,8 @@ type DraftConfig struct {
 	// Memory and Keyspaces are those of an Entry.
 	Memory    uint64
 	Keyspaces *quota.Marks
+	// Receivers are those of Publishing.
+	Receivers Receivers
 	// Behind are the keyspaces whose writes wait for evictions; it may be nil.
 	Behind *quota.Marks
 	// Cached is set if a client has a cache. The changes then name their writers.
@@ -121,7 +123,7 @@ func NewDraft(cfg DraftConfig) *Draft {
 	d.context = ApplyContext{
 		Tx: &d.tx, Index: draftVersion, MaxValue: cfg.MaxValue, ScriptLimit: cfg.ScriptLimit, Format: cfg.Format, Memory: memory, Keyspaces: cfg.Keyspaces,
 		Notify: cfg.Notify &^ eval.ExpiredEvent, // only the tablet of a key knows
-		role:   cfg.Role,
+		role:   cfg.Role, receivers: cfg.Receivers,
 	}
 	if cfg.History != 0 {
 		d.context.history = recorder.New()

@@ -113,6 +113,8 @@ type ApplyContext struct {
 	// Notify holds the classes of the events to add to Events. The effect of the entry must not depend on it.
 	Notify eval.EventClasses
 	Events Events
+	// receivers are those of the entry.
+	receivers Receivers
 }
 
 // Change is a change of a key, for the clients that wait for elements of its value or have it in a cache.
@@ -122,6 +124,8 @@ type Change struct {
 	Kind     record.Kind
 	// Grown is false if the value only became smaller.
 	Grown bool
+	// Hidden is set for a change that WATCH does not notice. As in Redis, caches do not, either.
+	Hidden bool
 	// Write is the write that has changed the key. It is valid during the call.
 	Write *RequestID
 	// Writer is not 0 if that write is a step of a transaction over several tablets, and one request has changed the key; see txn.Change.

@@ -3,7 +3,6 @@ package tablet
 import (
 	"errors"
 	"fmt"
-	"slices"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
@@ -110,11 +109,8 @@ func (g *Group) applyNormal(l *lane, raw *pb.Entry, allowance *statemachine.Allo
 	if err != nil {
 		return fmt.Errorf("tablet %d: entry %d: %w", g.cfg.Tablet, raw.GetIndex(), err)
 	}
-	g.applier.Notify, g.applier.Lookups = g.cfg.Events.Classes(), g.cfg.Lookups
+	g.applier.Notify, g.applier.Lookups = g.wantedEvents(raw.GetTerm()), g.cfg.Lookups
 	g.applier.Accesses, g.applier.Leads = g.cfg.Accesses.Accesses(), g.leading
-	if g.applier.Notify != 0 && !slices.Contains(g.led[:], raw.GetTerm()) {
-		g.applier.Notify = 0 // another replica has proposed the entry
-	}
 	g.applier.Term = raw.GetTerm()
 	slowmotion.Spend(slowmotion.Evaluation, len(e.Commands))
 	r, err := g.applier.ApplyWithin(allowance, raw.GetIndex(), &e, g.OnlyReplica())
@@ -125,7 +121,7 @@ func (g *Group) applyNormal(l *lane, raw *pb.Entry, allowance *statemachine.Allo
 		g.locking.latest, g.locking.since = locks, g.head.state.Time
 	}
 	g.corruptCount += r.Corrupt
-	g.events = append(g.events, r.Events...)
+	g.noteEvents(&e, &r)
 	if r.Failure != nil {
 		g.failure = r.Failure
 	}

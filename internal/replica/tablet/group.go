@@ -49,8 +49,8 @@ type Group struct {
 
 	// Requests that wait for an outcome.
 	waiting map[waitKey]Waiter
-	events  statemachine.Events // see TakeEvents
-	failure error               // see TakeFailure
+	events  []EntryEvents // see TakeEvents
+	failure error         // see TakeFailure
 	reads   reads
 
 	// Membership.
@@ -217,15 +217,6 @@ func (g *Group) Swaps() *statemachine.Swaps { return g.head.state.Swaps }
 
 // Keys returns how many keys the tablet holds.
 func (g *Group) Keys() int64 { return g.head.state.Keys.Total() }
-
-// TakeEvents returns the keyspace notifications of the entries that were applied since the last call. Only the replica that has
-// proposed an entry returns its events, even if it leads no longer, so no two replicas publish them. They are lost if it stops before,
-// or gets the entry in a snapshot.
-func (g *Group) TakeEvents() statemachine.Events {
-	events := g.events
-	g.events = nil
-	return events
-}
 
 // Removed reports whether the group has removed this replica. The caller must then destroy it.
 func (g *Group) Removed() bool { return g.removed }

@@ -19,6 +19,8 @@ type locking struct {
 	// latest are the locks after the last entry, and since is the tablet time of the entry that has brought them.
 	latest *txn.Locks
 	since  int64
+	// unlocked is that of EntryEvents.
+	unlocked uint64
 }
 
 // Locks returns the keys that a prepared batch of transactions has locked as of the last applied entry, or nil.

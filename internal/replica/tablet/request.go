@@ -25,6 +25,8 @@ type Request struct {
 	Copies uint8
 	// Held is not nil if the write has already waited for a transaction. Commands is then a copy.
 	Held *Hold
+	// Publishing goes into the entry of a write.
+	Publishing statemachine.Publishing
 
 	// Merged says that a read has the commands of several clients. It waits for no lock, but ends with request.Locked.
 	Merged bool

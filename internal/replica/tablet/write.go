@@ -46,7 +46,7 @@ type Fullness struct {
 // Write proposes the commands of one write, which it copies. If it returns request.Accepted, the waiter receives the outcome. Otherwise
 // nothing was proposed, and the outcome tells why.
 func (g *Group) Write(now time.Duration, r *Request, full Fullness) request.Outcome {
-	e := statemachine.Entry{Kind: statemachine.Write, ID: r.ID, Time: g.clock.Now(now), Commands: r.Commands, Full: full.All}
+	e := statemachine.Entry{Kind: statemachine.Write, ID: r.ID, Time: g.clock.Now(now), Commands: r.Commands, Full: full.All, Publishing: r.Publishing}
 	if g.Format().Has(format.KeyspaceLimits) {
 		e.Keyspaces = full.Keyspaces
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/redis/types/stream"
 	"github.com/quorddb/quord/internal/serving/fanout"
 	"github.com/quorddb/quord/internal/serving/pipeline"
@@ -57,6 +58,8 @@ type Session interface {
 type Taker struct {
 	// ServedAtOnce is set if the last command has hardly waited. The next one is then tried before the leader is asked.
 	ServedAtOnce bool
+	// Consumers are those of the node. If it is nil, a consumer is recorded only when it gets entries.
+	Consumers *Consumers
 }
 
 // deadline returns the end of a timeout that begins now. A timeout of 0 has none.
@@ -74,6 +77,7 @@ type take struct {
 	cmd          request.Command
 	since, until time.Duration
 	asked        questions
+	visit        visit
 }
 
 // Take executes a command that waits for data, and returns its reply. It waits at most for timeout; 0 means forever.
@@ -87,6 +91,7 @@ func (w *Taker) Take(c *fanout.Client, s Session, args [][]byte, timeout time.Du
 		}
 		t.cmd.Args = stream.WithIDs(args, reply)
 	}
+	t.visit.plan(c, w.Consumers, args)
 	defer t.asked.leave()
 	for tryFirst := w.ServedAtOnce; ; tryFirst = false {
 		if !tryFirst {
@@ -96,17 +101,35 @@ func (w *Taker) Take(c *fanout.Client, s Session, args [][]byte, timeout time.Du
 		}
 		tried := c.Now()
 		reply, direct, err := t.takeData(tryFirst)
+		reply, err = t.withAdded(reply, err)
 		t.asked.leave()
 		switch {
 		case err != nil:
 			return nil, err
 		case !eval.IsNothing(reply):
+			t.visit.done()
 			w.ServedAtOnce = direct && tried-t.since < soon+(c.Now()-tried)/2
 			return reply, nil
 		case !tryFirst && c.Now() >= t.until: // the leader has answered, so firstAnswer does not apply
 			return nil, ErrTimeout
 		}
 	}
+}
+
+// withAdded replaces the result of an XREAD if a leader has told of an entry that has gone since.
+func (t *take) withAdded(reply []byte, err error) ([]byte, error) {
+	read := reply
+	if err != nil {
+		read = resp.AppendError(nil, err.Error())
+	}
+	for _, q := range t.asked.list {
+		if q.told() && len(q.Replies) == 1 {
+			if missed := stream.Missed(read, q.Replies[0], t.RESP3); missed != nil {
+				return missed, nil
+			}
+		}
+	}
+	return reply, err
 }
 
 // takeData makes one attempt. A first attempt yields to clients that have waited longer; only a leader knows these, so it does not go to the
@@ -157,9 +180,12 @@ func (t *take) attempt(cmd request.Command, yields bool) ([]byte, error) {
 
 // awaitData returns nil when the command will probably find data.
 func (t *take) awaitData() error {
-	t.session.SetBlocked(true)
-	defer t.session.SetBlocked(false)
-	asked := &t.asked
+	asked, blocked := &t.asked, false
+	defer func() {
+		if blocked {
+			t.session.SetBlocked(false)
+		}
+	}()
 	for restUntil := time.Duration(0); ; {
 		if err := t.session.Allow(t.cmd); err != nil {
 			return err
@@ -170,7 +196,7 @@ func (t *take) awaitData() error {
 		wake := now + max(left, firstAnswer-waited)
 		switch {
 		case try:
-			return nil
+			return asked.outage()
 		case pipeline.Moving(t.Slots(), &t.cmd):
 			asked.leave()
 			if restUntil == 0 {
@@ -181,7 +207,7 @@ func (t *take) awaitData() error {
 				return nil
 			}
 			wake = restUntil
-		case left <= 0 && (waited >= firstAnswer || answered > 0 && answered == len(asked.list)):
+		case left <= 0 && (waited >= firstAnswer || answered > 0 && answered == len(asked.list) && t.visit.open.Load() == 0):
 			return ErrTimeout
 		case len(asked.list) == 0 || answered > 0 && left > 0:
 			if !asked.before { // the leader reports a key of another type only to a client that has not waited
@@ -190,6 +216,11 @@ func (t *take) awaitData() error {
 			if !asked.ask(t.Command(t.cmd.Spec.Blocking.Condition(t.cmd.Args, max(left, 0)+time.Millisecond, waited))) {
 				return nil // the command itself reports the error
 			}
+		}
+		t.visit.sendIfDue()
+		if !blocked { // only now, so that the questions precede the writes of a client that sees this one wait
+			blocked = true
+			t.session.SetBlocked(true)
 		}
 		if err := t.Wait(min(wake, now+lookAgain)); err != nil {
 			return err

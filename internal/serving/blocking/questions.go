@@ -75,6 +75,21 @@ func (qs *questions) count() (answered int, try bool) {
 	return answered, try
 }
 
+// outage returns the failure of a question that has found no leader, unless another leader has told of data. An attempt would only wait for
+// that leader once more.
+func (qs *questions) outage() (err error) {
+	for _, q := range qs.list {
+		switch {
+		case q.told():
+			return nil
+		case !q.answered.Load() || q.Failure == nil || q.Failure == request.NoLeader:
+		case q.Failure.Outcome == request.NoMajority || q.Failure.Outcome == request.NotLeader:
+			err = q.Failure
+		}
+	}
+	return err
+}
+
 // toldOfFirst reports whether the leader of the first key has told of data.
 func (qs *questions) toldOfFirst() bool { return len(qs.list) > 0 && qs.list[0].told() }
 

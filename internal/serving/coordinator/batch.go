@@ -93,6 +93,9 @@ func (c *Coordinator) begin() {
 		b.format = max(b.format, statemachine.Needs(p.commands))
 	}
 	cfg.Format, b.data.sparing = b.format, b.format.Has(format.NeededValues)
+	if !divided {
+		cfg.Receivers = b.receivers()
+	}
 	b.draft = statemachine.NewDraft(cfg)
 	if divided {
 		b.sendShares(&cfg)

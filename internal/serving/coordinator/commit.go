@@ -206,6 +206,7 @@ func (b *batch) propose() {
 	k := &call{coordinator: c, then: b.decided}
 	b.proposeAt = 0
 	commit := tablet.Request{ID: statemachine.RequestID{Boot: b.id.Term, Number: b.id.Serial}, Commands: txn.Commands(txn.CommitCommand, b.commit), Waiter: k}
+	commit.Publishing.Messages = b.messages()
 	if o := c.group.Write(c.node.Now, &commit, tablet.Fullness{}); o != request.Accepted {
 		k.Ended(o, nil)
 	}

@@ -2,20 +2,20 @@
 // publish, keyspace notifications, and the changed keys for clients that keep values in a cache of their own (CLIENT TRACKING).
 //
 // The replica that has proposed an entry publishes its messages when it has applied it; for a batch, the coordinator does. So a message leaves
-// once, after the commit, and a subscriber that reads a key then sees the change. A retry or the replay of a log publishes nothing. If that
-// replica stops first, the messages are lost: no other one can know whether they have left.
+// after the commit, and a subscriber that reads a key then sees the change. A retry or the replay of a log publishes nothing. If that
+// replica stops first, the next leader repeats the messages of scripts and transactions (repeat.go). Keyspace notifications are then lost.
 //
 // # Order
 //
 // From format.OrderedMessages on, two writes with a common key publish in the order of their commits. The messages of one node arrive in
 // their order. So only a change of the publishing node needs care, and the earlier node first waits until its messages are delivered:
 //
-//	from a leader to the coordinator   the reply to Prepare waits (Wrap)
+//	from a leader to the coordinator   the reply to Prepare waits for the messages that may concern its keys (Wrap)
 //	from the coordinator to a leader   Finish waits, and so the keys stay locked (package coordinator). Keys move in this way, too
 //	from a leader to the next one      the transfer of leadership waits (tablet.Config.Publishes). A split keeps the leader
-//	from a leader to the client        the reply waits (Wrap), so the messages of the client's next command come later
+//	from a leader to the client        the reply waits for the messages of its entry (Wrap), so those of the client's next command come later
 //
-// The worker itself never waits. The order does not hold for a node that is late (package pubsub), nor for the last messages of a leader that fails.
+// The worker itself never waits. The order does not hold for a node that is late (package pubsub), nor for the last notifications of a leader that fails.
 //
 // # Caches
 //
@@ -24,12 +24,16 @@
 //   - The leader publishes the key when it has applied the change. If it fails before that, the next leader declares all keys
 //     changed.
 //
-// Concurrency: One goroutine uses a Notices. Any may call Watch and Watched. The package is pure.
+// Before a reply, the leader tells the client's node the number of its latest message about changed keys (Announce). So a session can
+// wait for the invalidations of its own write.
+//
+// Concurrency: One goroutine uses a Notices. Any may call Watch, Watched, Announced and Unrepeated. The package is pure.
 package notices
 
 import (
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
@@ -37,24 +41,31 @@ import (
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/replica/statemachine"
+	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/serving/audience"
 )
 
 // Notices collects the messages of a turn.
 type Notices struct {
-	Wanted  statemachine.EventFilter
-	Changed Keys   // in this turn
-	Origin  uint64 // of the messages about changed keys; random at first
+	Wanted   statemachine.EventFilter
+	Audience audience.Counter
+	Changed  Keys   // in this turn
+	Origin   uint64 // of the messages about changed keys; random at first
 
 	number      uint64            // of the latest such message
 	used        atomic.Bool       // clients of any node have a cache
 	channels    eval.EventClasses // the kinds of channels on which the events are published
 	ordered     bool              // the cluster has format.OrderedMessages
-	next        *Batch            // the messages of this turn, or nil
-	undelivered []*Batch          // the awaited batches, in their order
+	announced   announcements
+	first, last *Batch               // the batches of this turn, or nil
+	undelivered []*Batch             // the awaited batches from the first undelivered one on, in their order
+	byWrite     map[writeID][]*Batch // the undelivered ones; several tablets may have a write with the same number
+	kept        kept
+	committed   *pubsub.Stamp // of the latest batch with messages that this node has committed as the coordinator
 }
 
 // HasWork reports whether Published has messages.
-func (n *Notices) HasWork() bool { return n.next != nil }
+func (n *Notices) HasWork() bool { return n.first != nil }
 
 // Watched reports whether clients of any node have a cache.
 func (n *Notices) Watched() bool { return n.used.Load() }
@@ -62,18 +73,24 @@ func (n *Notices) Watched() bool { return n.used.Load() }
 // Notifies reports whether keyspace notifications are switched on.
 func (n *Notices) Notifies() bool { return n.channels.Published() != 0 }
 
-// publish adds a message to the batch of this turn. The caller must not modify its bytes afterwards.
-func (n *Notices) publish(m Message) {
-	if n.next == nil {
-		n.next = new(Batch)
+// post adds a batch to those of this turn. The caller must not modify its bytes afterwards.
+func (n *Notices) post(b *Batch) {
+	if n.first == nil {
+		n.first = b
+	} else {
+		n.last.next = b
 	}
-	n.next.Messages = append(n.next.Messages, m)
+	n.last = b
 }
 
-// Published returns the messages since the last call, or nil. The caller publishes them on all nodes at the end of a turn.
+// Published returns the next batch, or nil. The caller publishes all of them on all nodes at the end of a turn.
 func (n *Notices) Published() *Batch {
-	b := n.next
-	n.next = nil
+	b := n.first
+	if b == nil {
+		n.last = nil
+		return nil
+	}
+	n.first, b.next = b.next, nil
 	return b
 }
 
@@ -85,19 +102,51 @@ func (n *Notices) Adopt(r *registry.Registry) {
 	n.channels = classes
 }
 
-// PublishEvents publishes events, which are now visible. slots are those of their tablet, or none for the coordinator's. It returns the batch
-// that later messages about the same keys have to wait for, or nil.
-func (n *Notices) PublishEvents(events statemachine.Events, slots slot.Range) *Batch {
-	awaited := false
+// Applied handles the events of the entries that a replica has applied in this turn, which are now visible.
+func (n *Notices) Applied(now time.Duration, g *tablet.Group) {
+	for _, e := range g.TakeEvents() {
+		stamp := stampOf(&e)
+		if !e.Own {
+			n.kept.add(now, &e, stamp)
+			continue
+		}
+		n.repeat(now, g)
+		if e.Batch != nil {
+			n.committed = stamp
+		}
+		n.publish(e.Events, e.Slots, writeOf(e.ID), stamp)
+	}
+	if g.Leading() {
+		n.repeat(now, g)
+	}
+}
+
+// PublishCommitted publishes the events of the batch that the coordinator has just committed. It returns the messages that later ones about
+// the same keys have to wait for, or nil.
+func (n *Notices) PublishCommitted(events statemachine.Events) *Batch {
+	stamp := n.committed
+	n.committed = nil
+	return n.publish(events, slot.Range{}, writeID{}, stamp)
+}
+
+// publish publishes the events of a write to some slots. stamp may be nil. It returns their batch if that is awaited.
+func (n *Notices) publish(events statemachine.Events, slots slot.Range, write writeID, stamp *pubsub.Stamp) *Batch {
+	if len(events) == 0 {
+		return nil
+	}
+	b := &Batch{events: events, slots: slots, write: write}
 	notify := func(channel, payload []byte) {
-		n.publish(Message{Publication: pubsub.Publication{Message: pubsub.Message{Channel: channel, Payload: payload}, Expendable: true}, Awaited: n.ordered})
-		awaited = awaited || n.ordered
+		b.add(pubsub.Publication{Message: pubsub.Message{Channel: channel, Payload: payload}, Expendable: true}, n.ordered)
 	}
 	for _, e := range events {
 		if e.IsMessage {
 			channel, payload := e.Message()
-			n.publish(Message{Publication: pubsub.Publication{Message: pubsub.Message{Kind: kindOf(e.Name), Channel: channel, Payload: payload}}, Awaited: true})
-			awaited = true
+			if stamp != nil {
+				next := *stamp
+				next.Ordinal++
+				stamp = &next
+			}
+			b.add(pubsub.Publication{Message: pubsub.Message{Kind: kindOf(e.Name), Channel: channel, Payload: payload, Stamp: stamp}}, true)
 			continue
 		}
 		if n.channels&eval.KeyChannel != 0 {
@@ -107,62 +156,10 @@ func (n *Notices) PublishEvents(events statemachine.Events, slots slot.Range) *B
 			notify(fmt.Appendf(nil, "__keyevent@%d__:%s", e.Database, e.Name), e.Key)
 		}
 	}
-	if !awaited {
+	n.post(b)
+	if !b.Awaited {
 		return nil
 	}
-	n.await(slots)
-	return n.next
-}
-
-// Keys is a set of keys that have changed.
-type Keys struct {
-	keys  []pubsub.ChangedKey
-	bytes int
-	all   bool // any key may have changed
-}
-
-// maxChangedKeys bounds the size of one message. If more has changed in one turn, any key may have changed.
-const maxChangedKeys = 64 << 10
-
-// Watch switches the messages about changed keys on or off. Any goroutine may call it.
-func (n *Notices) Watch(on bool) { n.used.Store(on) }
-
-// Note records a changed key, which the caller must not modify; one without a name stands for all keys.
-func (x *Keys) Note(key pubsub.ChangedKey) {
-	const overhead = 48
-	switch {
-	case x.all:
-	case key.Name == nil || x.bytes+len(key.Name)+overhead > maxChangedKeys:
-		x.Forget()
-	default:
-		x.keys = append(x.keys, key)
-		x.bytes += len(key.Name) + overhead
-	}
-}
-
-// Take moves the keys of another set to this one.
-func (x *Keys) Take(other *Keys) {
-	if other.all {
-		x.Forget()
-	}
-	for _, key := range other.keys {
-		x.Note(key)
-	}
-	*other = Keys{}
-}
-
-// Forget makes clients forget all keys.
-func (x *Keys) Forget() { *x = Keys{all: true} }
-
-// PublishChanges publishes the changes of this turn, which are now visible.
-func (n *Notices) PublishChanges() {
-	switch used := n.used.Load(); {
-	case !used && n.number > 0: // the next subscriber expects the number 1
-		n.Origin, n.number = n.Origin+1, 0
-	case used && (n.Changed.all || len(n.Changed.keys) > 0):
-		n.number++
-		changed := pubsub.ChangedKeys{Origin: n.Origin, Number: n.number, Keys: n.Changed.keys, All: n.Changed.all}
-		n.publish(Message{Publication: pubsub.Publication{Message: changed.Message(), Expendable: true}})
-	}
-	n.Changed = Keys{}
+	n.await(b)
+	return b
 }

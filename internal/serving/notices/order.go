@@ -3,26 +3,31 @@ package notices
 import (
 	"slices"
 
+	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/replica/txn"
 )
 
-// Batch holds the messages of one turn. The node publishes them in their order, and after those of earlier batches.
+// Batch holds the messages of one entry, or those about the changed keys of one turn. The node publishes them in their order, and after those of earlier batches.
 type Batch struct {
 	Messages []Message
 	// Awaited is set if a message is. The node then calls Notices.Delivered when each of these is delivered or lost. It waits for
 	// no other node for longer than pubsub.Patience, which bounds the undelivered batches and the replies that wait for them.
 	Awaited bool
 
-	slots     []slot.Range // of the tablets with awaited messages
+	next      *Batch // in this turn
+	events    statemachine.Events
+	slots     slot.Range // of the tablet
+	write     writeID    // zero if the entry is no write of a node
 	then      []func(*Batch)
 	delivered bool
-	over      bool            // it and all earlier ones are delivered
 	clients   map[topic]int64 // nil until CountSubscribers needs it
 }
 
@@ -40,42 +45,60 @@ type topic struct {
 	channel string
 }
 
-// await makes the batch of this turn an undelivered one, with messages about some slots.
-func (n *Notices) await(slots slot.Range) {
-	b := n.next
-	if !b.Awaited {
-		b.Awaited, n.undelivered = true, append(n.undelivered, b)
-	}
-	b.slots = append(b.slots, slots)
+// writeID identifies a write to a tablet in all its attempts.
+type writeID struct {
+	node         ident.NodeID
+	boot, number uint64
 }
 
-// Delivered reports that the awaited messages of a batch are delivered or lost. Those who wait for it go on when all earlier batches are, too.
+func writeOf(id statemachine.RequestID) writeID { return writeID{id.Node, id.Boot, id.Number} }
+
+func (b *Batch) add(p pubsub.Publication, awaited bool) {
+	b.Messages, b.Awaited = append(b.Messages, Message{Publication: p, Awaited: awaited}), b.Awaited || awaited
+}
+
+// await makes a batch an undelivered one.
+func (n *Notices) await(b *Batch) {
+	n.undelivered = append(n.undelivered, b)
+	if n.byWrite == nil {
+		n.byWrite = map[writeID][]*Batch{}
+	}
+	if b.write != (writeID{}) {
+		n.byWrite[b.write] = append(n.byWrite[b.write], b)
+	}
+}
+
+// Delivered reports that the awaited messages of a batch are delivered or lost.
 func (n *Notices) Delivered(b *Batch) {
 	b.delivered = true
 	for len(n.undelivered) > 0 && n.undelivered[0].delivered {
-		first := n.undelivered[0]
 		n.undelivered[0], n.undelivered = nil, n.undelivered[1:]
-		first.over = true
-		for _, fn := range first.then {
-			fn(first)
-		}
 	}
+	if others := slices.DeleteFunc(n.byWrite[b.write], func(o *Batch) bool { return o == b }); len(others) > 0 {
+		n.byWrite[b.write] = others
+	} else {
+		delete(n.byWrite, b.write)
+	}
+	for _, fn := range b.then {
+		fn(b)
+	}
+	b.then, b.events = nil, nil
 }
 
-// Undelivered returns the latest batch with messages about some of these slots that is not delivered yet, or nil.
-func (n *Notices) Undelivered(slots slot.Range) *Batch {
-	for _, b := range slices.Backward(n.undelivered) {
-		if slices.ContainsFunc(b.slots, slots.Overlaps) {
-			return b
-		}
-	}
-	return nil
+// Undelivered reports whether messages about some of these slots are not delivered yet.
+func (n *Notices) Undelivered(slots slot.Range) bool {
+	return slices.ContainsFunc(n.undelivered, func(b *Batch) bool { return !b.delivered && b.slots.Overlaps(slots) })
 }
 
-// Then calls fn when an undelivered batch and all earlier ones are delivered.
+// concerns reports whether the batch may have messages about locked keys. The message of a script may be about any key of its tablet.
+func (b *Batch) concerns(locks *txn.Locks) bool {
+	return slices.ContainsFunc(b.events, func(e eval.Event) bool { return e.IsMessage || locks.Has(e.Database, e.Key) })
+}
+
+// Then calls fn when an undelivered batch is delivered.
 func (b *Batch) Then(fn func(*Batch)) { b.then = append(b.then, fn) }
 
-// Waits reports whether the replies to a write have to wait for the undelivered messages of its tablet. While keyspace notifications
+// Waits reports whether the replies to a write may have to wait for undelivered messages. While keyspace notifications
 // are on, any write may publish.
 func (n *Notices) Waits(commands []request.Command) bool {
 	if n.Notifies() {
@@ -89,10 +112,11 @@ func (n *Notices) Waits(commands []request.Command) bool {
 	return false
 }
 
-// Wrap returns the waiter for such a write to a tablet that g leads. It passes the replies to w after the delivery. hold wraps a waiter in
+// Wrap returns the waiter for such a write to a tablet that g leads. It passes the replies on after the delivery. hold wraps a waiter in
 // those that must hear of the write when it is applied. If they hold the replies back, that overlaps with the delivery.
-func (n *Notices) Wrap(g *tablet.Group, commands []request.Command, w tablet.Waiter, hold func(tablet.Waiter) tablet.Waiter) tablet.Waiter {
-	waiter := &deliveryWaiter{notices: n, group: g, last: afterDelivery{Waiter: w}}
+func (n *Notices) Wrap(g *tablet.Group, r *tablet.Request, hold func(tablet.Waiter) tablet.Waiter) tablet.Waiter {
+	commands := r.Commands
+	waiter := &deliveryWaiter{notices: n, group: g, write: writeOf(r.ID), prepares: commands[0].Spec == txn.PrepareCommand, last: afterDelivery{Waiter: r.Waiter}}
 	if slices.ContainsFunc(commands, func(c request.Command) bool { return c.HasPublish() }) {
 		waiter.last.commands, _ = request.Clone(commands) // their sender may reuse them when it gives up
 	}
@@ -100,12 +124,14 @@ func (n *Notices) Wrap(g *tablet.Group, commands []request.Command, w tablet.Wai
 	return waiter
 }
 
-// deliveryWaiter notes the batch that a write has to wait for.
+// deliveryWaiter notes the batches that a write has to wait for.
 type deliveryWaiter struct {
 	tablet.Waiter
-	notices *Notices
-	group   *tablet.Group
-	last    afterDelivery
+	notices  *Notices
+	group    *tablet.Group
+	write    writeID
+	prepares bool
+	last     afterDelivery
 }
 
 // CountLookups implements tablet.LookupCounter.
@@ -117,29 +143,36 @@ func (w *deliveryWaiter) CountLookups(found, missed uint64) {
 
 // Ended implements tablet.Waiter.
 func (w *deliveryWaiter) Ended(o request.Outcome, replies [][]byte) {
-	w.last.batch = w.notices.Undelivered(w.group.Slots())
+	candidates := w.notices.byWrite[w.write]
+	if w.prepares {
+		candidates = w.notices.undelivered
+	}
+	for _, b := range candidates {
+		if b.slots.Overlaps(w.group.Slots()) && (b.write == w.write || b.concerns(w.group.Locks())) {
+			w.last.batches = append(w.last.batches, b)
+		}
+	}
 	w.Waiter.Ended(o, replies)
 }
 
-// afterDelivery passes replies on when a batch is delivered.
+// afterDelivery passes replies on when some batches are delivered.
 type afterDelivery struct {
 	tablet.Waiter
-	batch    *Batch            // may be nil
+	batches  []*Batch
 	commands []request.Command // nil unless a reply counts subscribers
 }
 
 // Ended implements tablet.Waiter.
 func (w *afterDelivery) Ended(o request.Outcome, replies [][]byte) {
-	if w.batch == nil || o != request.Done {
-		w.Waiter.Ended(o, replies)
-		return
+	for ; len(w.batches) > 0 && o == request.Done; w.batches = w.batches[1:] {
+		b := w.batches[0]
+		if !b.delivered {
+			b.Then(func(*Batch) { w.Ended(o, replies) })
+			return
+		}
+		replies = b.CountSubscribers(w.commands, replies)
 	}
-	end := func(b *Batch) { w.Waiter.Ended(o, b.CountSubscribers(w.commands, replies)) }
-	if w.batch.over {
-		end(w.batch)
-	} else {
-		w.batch.Then(end)
-	}
+	w.Waiter.Ended(o, replies)
 }
 
 // CountSubscribers returns replies in which each PUBLISH of a transaction has the number of the clients that its channel's messages in the

@@ -7,6 +7,7 @@ import (
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/statemachine"
 )
 
 // One broken link must not make keys unavailable through a node. A node that cannot reach a leader asks the node that
@@ -73,6 +74,9 @@ func (r *Router) Redirect(from, asker ident.NodeID, m *wire.Request) {
 func (r *Router) forward(from ident.NodeID, m *wire.Request, leader ident.NodeID) {
 	r.nextID++
 	f := &forwardedRequest{id: r.nextID, from: from, fromID: m.ID, to: leader, until: r.now + r.attemptTimeout(m.Known.Coordinated, len(m.Commands))}
+	if isCondition(m) {
+		f.until += MaxWait
+	}
 	if !r.forwarded.add(f) {
 		r.out.Add(from, false, wire.Refusal(m.ID, request.QueueFull))
 		return
@@ -82,6 +86,17 @@ func (r *Router) forward(from ident.NodeID, m *wire.Request, leader ident.NodeID
 		ID: f.id, Tablet: m.Tablet, Known: m.Known, Write: m.Write, ForwardedFor: from, Copies: m.Copies, Yields: m.Yields,
 		Boot: m.Boot, Number: m.Number, Low: m.Low, Commands: m.Commands,
 	})
+}
+
+// isCondition reports whether the leader may hold back the answer to a request until there is data.
+func isCondition(m *wire.Request) (is bool) {
+	if m.Write {
+		return false
+	}
+	if commands, _ := statemachine.DecodeCommands(m.Commands); len(commands) > 0 { // the leader refuses damaged ones
+		_, _, is = commands[0].Spec.ConditionTimes(commands[0].Args)
+	}
+	return is
 }
 
 // askAgainAfter is the least time between questions for the leader of a tablet, because many requests may need it.

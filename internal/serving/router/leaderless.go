@@ -11,6 +11,7 @@ import (
 
 // noLeader notes that an attempt has found no leader.
 func (q *pendingRequest) noLeader() {
+	q.router.noteOutage(q.route)
 	if !q.leaderless {
 		q.leaderless, q.leaderlessAt = true, q.router.now
 	}
@@ -55,7 +56,7 @@ func (r *Router) giveUpQueued() {
 // noteRefusal notes what a refusal says about the leader.
 func (q *pendingRequest) noteRefusal(o request.Outcome) {
 	if o == request.Busy {
-		q.leaderless = false
+		q.leaderless, q.route.outage = false, outage{}
 		return
 	}
 	q.noLeader()

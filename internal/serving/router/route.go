@@ -11,6 +11,7 @@ import (
 type route struct {
 	gathered gathered
 	tablet   uint32
+	outage   outage
 
 	// Hints, with the epochs of the descriptors from which they came.
 	leader        ident.NodeID
@@ -86,7 +87,7 @@ func (r *Router) Observe(number uint32) {
 	}
 	t.ownLeader = replica.Leader
 	if !replica.Leader.IsZero() {
-		t.leaderChangedAt = r.now
+		t.leaderChangedAt, t.outage = r.now, outage{}
 	}
 }
 

@@ -47,6 +47,7 @@ type Waits struct {
 	changed []Change         // since the last turn
 	told    []*waitQueue     // queues with promises, by the time at which the first of them ends
 	tried   []claim          // of clients that have tried to take an element since the last turn
+	added   []addition       // since the last turn
 }
 
 // New returns a Waits without conditions.
@@ -125,6 +126,9 @@ func (w *Waits) Await(t uint32, r *tablet.Request, limit, waited time.Duration) 
 		w.reply(q, ready, o)
 		return request.Accepted
 	}
+	if w.cutOff(q) {
+		return request.NoMajority
+	}
 	q.remember()
 	for _, k := range q.claim.keys {
 		w.queue(k).add(q)
@@ -180,9 +184,14 @@ func (w *Waits) check(q *wait) (ready int, o request.Outcome) {
 
 // answer ends a condition that waits.
 func (w *Waits) answer(q *wait, ready int, o request.Outcome) {
-	if q.ended {
-		return
+	if !q.ended {
+		w.remove(q)
+		w.reply(q, ready, o)
 	}
+}
+
+// remove removes a condition that waits.
+func (w *Waits) remove(q *wait) {
 	q.ended = true
 	heap.Remove(&w.ends, q.index)
 	if w.tickets[q.ticket] == q {
@@ -193,7 +202,6 @@ func (w *Waits) answer(q *wait, ready int, o request.Outcome) {
 		queue.remove(q)
 		w.drop(queue)
 	}
-	w.reply(q, ready, o)
 }
 
 // reply tells a client whether an element is ready, which is then promised to it.
@@ -227,8 +235,11 @@ func (w *Waits) Changed(list []Change) { w.changed = append(w.changed, list...) 
 // Wake ends the promises of clients that have tried to take an element in this turn, and tells others of its changes, which
 // are now visible.
 func (w *Waits) Wake() {
-	tried, changed := w.tried, w.changed
-	w.tried, w.changed = nil, nil
+	tried, changed, added := w.tried, w.changed, w.added
+	w.tried, w.changed, w.added = nil, nil, nil
+	for _, a := range added {
+		w.tellAdded(a, changed)
+	}
 	for _, cl := range tried {
 		w.endPromise(cl)
 	}
@@ -339,9 +350,16 @@ func (w *Waits) EndTablet(t uint32, o request.Outcome) {
 	w.end(o, func(q *wait) bool { return q.tablet == t })
 }
 
-// NodeDown ends the conditions of a node's clients.
+// NodeDown ends the conditions of a node's clients, and those on tablets that have lost their majority.
 func (w *Waits) NodeDown(node ident.NodeID) {
 	w.end(request.Unknown, func(q *wait) bool { return q.from == node })
+	w.end(request.NoMajority, w.cutOff)
+}
+
+// cutOff reports whether the tablet of a condition lacks a majority here. Data may then come to another leader.
+func (w *Waits) cutOff(q *wait) bool {
+	g := w.node.Replica(q.tablet)
+	return g != nil && !w.node.HasMajority(g)
 }
 
 // end ends the conditions for which fn returns true.

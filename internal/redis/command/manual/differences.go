@@ -5,7 +5,7 @@ var differences = map[string]string{
 	"bgsave":            "With `--backup-to`, the node backs up the whole cluster, with the S3 variables of its own environment. Without it, replies like Redis, and does nothing.",
 	"bgrewriteaof":      "Replies like Redis.",
 	"client|list":       "The clients of this node, then those of the other nodes that have a name, so that `getWorkers()` of BullMQ finds all workers. If a program asks each node and adds up, run `quord set clients own`.",
-	"client|tracking":   "REDIRECT finds only the clients of this node.",
+	"client|tracking":   "REDIRECT finds only the clients of this node. Behind a load balancer, use RESP3 without it, or open both connections to the address of one node.",
 	"client|id":         "Unique in the cluster, and below 2⁵³.",
 	"config|rewrite":    "Replies OK. `quord redis-server` refuses it.",
 	"config|set":        "Changes the setting on all nodes. The class m of notify-keyspace-events has no effect.",

@@ -1,0 +1,191 @@
+// Package audience counts the receivers of the messages that scripts are about to publish.
+//
+// A script may act on the reply to PUBLISH, and every replica evaluates it. So the leader counts before it proposes the write, and the
+// entry records the numbers. The leader does not know yet which channels the script will use. It takes the keys, the string literals
+// and the arguments, if one of them is the word PUBLISH or SPUBLISH. It asks no other node.
+//
+// Concurrency: One goroutine uses a Counter. The package is pure.
+package audience
+
+import (
+	"github.com/quorddb/quord/internal/cluster/pubsub"
+	"github.com/quorddb/quord/internal/redis/command"
+	"github.com/quorddb/quord/internal/redis/eval"
+	"github.com/quorddb/quord/internal/redis/lua"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/script"
+	"github.com/quorddb/quord/internal/replica/statemachine"
+)
+
+const (
+	// maxName is the length of the longest channel that is counted.
+	maxName = 1024
+	// maxLiterals bounds the different literals of a script that are counted.
+	maxLiterals = 512
+	// The work for one script and for one entry, about in compared bytes. Each name costs at least nameWork.
+	scriptWork, entryWork, nameWork = 1 << 18, 1 << 23, 128
+	// maxKnown bounds the memory for the literals of all scripts. Each script and each literal counts itemBytes more.
+	maxKnown, itemBytes = 2 << 20, 64
+)
+
+// Subscriptions are those that the node knows. The methods are those of pubsub.Hub.
+type Subscriptions interface {
+	HasSubscribers() bool
+	Receivers(kind pubsub.Kind, channel []byte, matches func(pattern, channel []byte) bool, budget *int) int
+}
+
+// Programs calls read with a view of the scripts and libraries of a tablet.
+type Programs func(read func(eval.View))
+
+// Counter counts receivers. Without Subscriptions, it finds none.
+type Counter struct {
+	Subscriptions Subscriptions
+
+	known map[script.Digest]*source
+	bytes int // of known
+}
+
+// source describes the text of a script or a library.
+type source struct {
+	verbs
+	literals [][]byte
+}
+
+// verbs tells whether a script may call PUBLISH and SPUBLISH.
+type verbs struct{ plain, shard bool }
+
+func (v *verbs) note(word []byte) {
+	v.plain, v.shard = v.plain || eval.EqualFold(word, "publish"), v.shard || eval.EqualFold(word, "spublish")
+}
+
+// unknown stands for a text that the tablet lacks. An entry that is not applied yet may bring it.
+var unknown = &source{verbs: verbs{true, true}}
+
+// tally is the count for one entry.
+type tally struct {
+	subscriptions Subscriptions
+	receivers     statemachine.Receivers
+	counted       map[uint64]bool
+	budget        int // of the present script
+}
+
+// Count returns the receivers for the scripts among some commands.
+func (c *Counter) Count(commands []request.Command, programs Programs) statemachine.Receivers {
+	if c.Subscriptions == nil || !hasScripts(commands) || !c.Subscriptions.HasSubscribers() {
+		return nil
+	}
+	t, left := tally{subscriptions: c.Subscriptions}, entryWork
+	for i := range commands {
+		commands[i].Each(func(s *eval.Spec, _ uint8, args [][]byte) {
+			switch {
+			case left <= 0:
+			case s == loadScript && len(args) > 1:
+				c.learn(script.DigestOf(args[1]), func() []byte { return args[1] })
+			case s.IsScript() && s.IsWrite() && len(args) >= s.First:
+				t.budget = scriptWork
+				t.addScript(c.sourceOf(s, args[1], programs), s, args)
+				left -= scriptWork - t.budget
+			}
+		})
+	}
+	return t.receivers
+}
+
+var loadScript = command.Find([]byte("_loadscript"))
+
+func hasScripts(commands []request.Command) bool {
+	for i := range commands {
+		if commands[i].Spec == loadScript || commands[i].MayPublish() {
+			return true
+		}
+	}
+	return false
+}
+
+// addScript counts the channels of one call.
+func (t *tally) addScript(text *source, s *eval.Spec, args [][]byte) {
+	calls := text.verbs
+	for _, arg := range args[s.First:] { // Redisson passes the name of the command
+		calls.note(arg)
+	}
+	if calls == (verbs{}) {
+		return
+	}
+	keys := s.Keys(args)
+	for _, names := range [...][][]byte{keys, text.literals, args[s.First+len(keys):]} {
+		for i := 0; i < len(names) && t.budget > 0; i++ {
+			if calls.plain {
+				t.add(pubsub.Channel, names[i])
+			}
+			if calls.shard {
+				t.add(pubsub.Shard, names[i])
+			}
+		}
+	}
+}
+
+func (t *tally) add(kind pubsub.Kind, channel []byte) {
+	t.budget--
+	if len(channel) > maxName {
+		return
+	}
+	hash := statemachine.ChannelHash(channel, kind == pubsub.Shard)
+	if t.counted[hash] {
+		t.budget -= len(channel)
+		return
+	}
+	if t.counted == nil {
+		t.counted, t.receivers = map[uint64]bool{}, statemachine.Receivers{}
+	}
+	t.counted[hash] = true
+	t.budget -= nameWork
+	if n := t.subscriptions.Receivers(kind, channel, eval.MatchChannel, &t.budget); n > 0 {
+		t.receivers[hash] = uint32(n)
+	}
+}
+
+// sourceOf returns the source of a command whose first argument is a text, a SHA1 or the name of a function.
+func (c *Counter) sourceOf(s *eval.Spec, first []byte, programs Programs) *source {
+	switch s.Public().Name {
+	case "eval":
+		return c.learn(script.DigestOf(first), func() []byte { return first })
+	case "evalsha":
+		d, _ := script.ParseDigest(first) // no tablet has a script for a malformed one
+		return c.learn(d, func() (text []byte) {
+			programs(func(v eval.View) { text, _ = v.Script(d) })
+			return text
+		})
+	}
+	library := unknown
+	programs(func(v eval.View) {
+		if f, found := command.FindFunction(v, first); found {
+			library = c.learn(f.Digest, func() []byte { return f.Text(v) })
+		}
+	})
+	return library
+}
+
+// learn returns the source with a digest. It calls read only the first time.
+func (c *Counter) learn(d script.Digest, read func() []byte) *source {
+	if s := c.known[d]; s != nil {
+		return s
+	}
+	text := read()
+	if text == nil || len(text) > script.MaxText {
+		return unknown
+	}
+	if c.known == nil || c.bytes > maxKnown {
+		c.known, c.bytes = map[script.Digest]*source{}, 0
+	}
+	s, seen := new(source), map[string]bool{}
+	lua.Literals(string(text), func(literal string) {
+		s.note([]byte(literal))
+		if len(literal) <= maxName && len(s.literals) < maxLiterals && !seen[literal] {
+			s.literals, seen[literal] = append(s.literals, []byte(literal)), true
+			c.bytes += len(literal) + itemBytes
+		}
+	})
+	c.known[d] = s
+	c.bytes += itemBytes
+	return s
+}
