@@ -9,16 +9,7 @@
 //
 // # Formats
 //
-// Integers have 8 bytes in big endian, hashes are SHA-256, keys and signatures Ed25519. A leaf:
-//
-//	kind (1 byte; 1: version, 2: allow, 3: revoke)  ledger's id (16)  its number, from 0  time (milliseconds since 1970)  writer's key (32)
-//	and for a version: number of the leaf that allowed the writer, number of the key's previous leaf (0: none), hash of that leaf (32; zero:
-//	none), hash of the value (32), signature (64), key
-//
-// The hash of a leaf is that of a zero byte and the leaf. Signatures are for these bytes:
-//
-//	writer    "quord ledger version\x00"  ledger's id (16)  hash of the previous leaf (32)  hash of the value (32)  key
-//	replica   "quord ledger root\x00"     ledger's id (16)  number of leaves  root (32)
+// doc/ledger-format.md has the leaves, the signed bytes and the receipts. Integers have 8 bytes in big endian.
 //
 // The elements of a stored ledger:
 //

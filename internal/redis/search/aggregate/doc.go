@@ -15,20 +15,7 @@
 //
 // # Expressions
 //
-// An operand is a number, inf, NULL, a string in single or double quotes, @property, $parameter, a call of a function, or an expression
-// in parentheses. A backslash takes the punctuation or blank after it literally, in strings and in names. A parameter is a string;
-// operators and functions convert it where they need a number. The operators are, from the weakest to the strongest:
-//
-//	||
-//	&&
-//	!                       before an operand
-//	==  !=  <  <=  >  >=    one needs parentheses to be the operand of another
-//	+  -
-//	*  /  %
-//	^                       from right to left
-//	+  -                    before an operand
-//
-// Arithmetic follows IEEE 754, so a division by zero gives inf or nan. Comparisons and logic give 1 or 0.
+// doc/queries.md#expressions has the operands, the operators with their precedence, and the functions.
 //
 // # Concurrency
 //
