@@ -83,11 +83,14 @@ func TestWhichEntriesAreDerived(t *testing.T) {
 	ordinary := []statemachine.Kind{statemachine.Write, statemachine.Expiry, statemachine.Eviction, statemachine.SetHistory}
 	for _, f := range []format.Number{format.Oldest, format.Number(2)} {
 		g.head.state.RaiseFormat(f)
-		for kind := range statemachine.Kind(31) { // 31 begins an entry with Keyspaces
+		for kind := range statemachine.Kind(30) { // 30 begins an entry with Publishing, and 31 one with Keyspaces
 			want := f == format.Number(2) && slices.Contains(ordinary, kind)
 			entries := []statemachine.Entry{{Kind: kind}, {Kind: kind, Full: true}, {Kind: kind, ScriptLimit: 7}, {Kind: kind, Memory: 7}}
 			if kind == statemachine.Write || kind == statemachine.Eviction {
 				entries = append(entries, statemachine.Entry{Kind: kind, Keyspaces: &quota.Marks{}})
+			}
+			if kind == statemachine.Write {
+				entries = append(entries, statemachine.Entry{Kind: kind, Publishing: statemachine.Publishing{Receivers: statemachine.Receivers{1: 1}}})
 			}
 			for _, e := range entries {
 				data := e.Encode()
