@@ -21,7 +21,7 @@ import (
 )
 
 // parts are the names for the flag -parts.
-var parts = []string{"vectors", "three", "text", "outside", "json"}
+var parts = []string{"vectors", "split", "three", "text", "outside", "json"}
 
 // options are the flags of the group.
 type options struct {
@@ -84,13 +84,13 @@ func (o options) has(part string) bool { return slices.Contains(o.parts, part) }
 // measure runs the chosen parts, and adds their figures to r.
 func (o options) measure(ctx context.Context, r *results) (err error) {
 	var texts *corpus.Corpus
-	if o.has("vectors") || o.has("three") || o.has("text") {
+	if len(o.trials()) > 0 || o.has("text") {
 		if texts, err = readCorpus(ctx); err != nil {
 			return err
 		}
 		r.disjoint, r.whole = texts.Sizes()
 	}
-	if o.has("vectors") || o.has("three") {
+	if len(o.trials()) > 0 {
 		if err := o.measureVectors(ctx, texts, r); err != nil {
 			return err
 		}

@@ -50,6 +50,9 @@ func (o options) trials() (all []trial) {
 		if o.has("vectors") {
 			all = append(all, trial{size: size, nodes: 1, tablets: 1, withGraph: size <= o.graph, withHeap: i == len(o.sizes)-1})
 		}
+		if o.has("split") {
+			all = append(all, trial{size: size, nodes: 1, tablets: 16})
+		}
 		if o.has("three") && i == 0 {
 			all = append(all, trial{size: size, nodes: 3, tablets: 16})
 		}
@@ -82,6 +85,9 @@ func (o options) measureVectors(ctx context.Context, texts *corpus.Corpus, r *re
 func (t *trial) name() string {
 	if t.nodes > 1 {
 		return fmt.Sprintf("%d vectors, %d nodes, %d tablets", t.size, t.nodes, t.tablets)
+	}
+	if t.tablets > 1 {
+		return fmt.Sprintf("%d vectors, %d tablets", t.size, t.tablets)
 	}
 	return fmt.Sprintf("%d vectors", t.size)
 }

@@ -2,6 +2,7 @@ package gather
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -104,8 +105,9 @@ func (a *attempt) askOpen(all, open []*asked, q exchange.Question) (bodies [][]b
 			}
 		}
 	}
+	a.limit = math.Inf(1)
 	for _, t := range all {
-		bodies = append(bodies, t.answer.Body)
+		bodies, a.limit = append(bodies, t.answer.Body), min(a.limit, t.answer.Limit())
 	}
 	return bodies, nil
 }

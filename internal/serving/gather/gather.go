@@ -7,6 +7,7 @@
 //	counts    only for scored queries in several tablets: each leader counts the query's words, so that a split changes no score
 //	rows      each leader returns its best rows within its share of the memory; a leader that needs more is asked again
 //	content   only for many rows in several tablets: the leaders of the returned rows answer again, now with their content
+//	rows      only for KNN, if the leaders of a node have left out rows for nearer ones that are gone: once more, each leader by itself
 //	release   only after a hold: the coordinator confirms that no key has moved
 //
 // The answers must cover each slot once, and come from one layout and one catalog (the set of index definitions). Otherwise the search
@@ -196,6 +197,7 @@ type attempt struct {
 	*Search
 	slots   *slot.Map
 	catalog *catalog.Catalog
+	limit   float64 // the lowest exchange.Answer.Limit in the latest answers of all tablets
 }
 
 // prepare finds the index, and parses the command.
@@ -232,6 +234,22 @@ func (a *attempt) collect(x *schema.Index) ([][]byte, error) {
 			return nil, err
 		}
 	}
+	if a.slots.Len() > 1 && a.Call.Pooled() && a.host.Format().Has(format.NearestBounds) {
+		pooled := q
+		pooled.Pool = a.host.Random()
+		parts, err := a.askForRows(pooled)
+		if err != nil {
+			return nil, err
+		}
+		if enough, err := a.Call.Suffice(parts, a.limit, a.Room); enough || err != nil {
+			return parts, err
+		}
+	}
+	return a.askForRows(q)
+}
+
+// askForRows is like askAll, in two steps if that is worth it.
+func (a *attempt) askForRows(q exchange.Question) ([][]byte, error) {
 	if a.slots.Len() > 1 && a.Call.Paged() && a.host.Format().Has(format.SearchPages) {
 		return a.askForPage(q)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/redis/search/exchange"
 	"github.com/quorddb/quord/internal/redis/search/ft"
+	"github.com/quorddb/quord/internal/redis/search/scan"
 	"github.com/quorddb/quord/internal/redis/search/shard"
 	"github.com/quorddb/quord/internal/replica/tablet"
 )
@@ -24,6 +25,8 @@ type search struct {
 	ready   func()
 	since   time.Duration
 	command *ft.Command // see Replica.commandOf
+	pool    *scan.Pool  // or nil
+	tablet  uint32
 	// fields is ft.Call.Fields, or 0 if that is unknown. It is needed only after FT.ALTER; see Replica.examine.
 	fields   int
 	examined bool
@@ -47,7 +50,7 @@ func (r *Replica) Search(read *tablet.LongRead, ready func()) {
 		return
 	}
 	s := r.service
-	r.waiting = append(r.waiting, &search{Question: q, read: read, ready: ready, since: s.node.Now})
+	r.waiting = append(r.waiting, &search{Question: q, read: read, ready: ready, since: s.node.Now, pool: s.pools.get(q.Pool), tablet: r.group.Tablet()})
 	s.enqueue(r)
 	s.Step()
 }
@@ -192,7 +195,13 @@ func (q *search) answer(v eval.Placed, view *shard.View) (exchange.Answer, error
 	if q.Kind == exchange.Page {
 		content = ft.Window{First: q.First, End: q.End}
 	}
-	if a.Body, needs, err = call.Part(v, view, q.Counts, content, q.Room); needs > 0 {
+	share := q.pool.Share(q.tablet)
+	if q.pool != nil && call.Pooled() {
+		call = call.With(share)
+	}
+	a.Body, needs, err = call.Part(v, view, q.Counts, content, q.Room)
+	a.SetLimit(share.Limit)
+	if needs > 0 {
 		a.Status, a.Number = exchange.NeedsRoom, uint64(needs)
 	}
 	return a, err

@@ -66,6 +66,8 @@ type Service struct {
 	// encoded is the catalog that was read last, and decoded its content. Most replicas have the same one.
 	encoded []byte
 	decoded *catalog.Catalog
+
+	pools pools
 }
 
 // New returns a Service without replicas.

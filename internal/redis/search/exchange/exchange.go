@@ -6,7 +6,9 @@
 // A question is the command _search with the name of the index, a header, and the client's command. The command travels unparsed, because
 // nodes of different versions may stem a word differently. The header, with numbers as uvarints:
 //
-//	kind (1 byte)  digest of the catalog (8 bytes)  room  for a Page: first, end  counts (the rest)
+//	kind (1 byte)  digest of the catalog (8 bytes)  room  for a Page: first, end  pool (8 bytes)  counts (the rest)
+//
+// The pool is there only if bit 7 of the kind is set.
 //
 // An answer is an error reply, or a bulk string:
 //
@@ -41,6 +43,9 @@ const (
 	Page
 )
 
+// withPool is added to the encoded Kind if the question has a Pool.
+const withPool = 0x80
+
 // Question is a question to one tablet.
 type Question struct {
 	Kind Kind
@@ -52,6 +57,8 @@ type Question struct {
 	Room int
 	// First and End are those of the ft.Window of a Page.
 	First, End int
+	// Pool, if not 0, is the same in the questions of one KNN search, and lets them share a scan.Pool. It is sent from format 6 on.
+	Pool uint64
 	// Counts holds the word statistics of all tablets. If it is empty, the tablet uses its own.
 	Counts []byte
 	// Args are the client's command.
@@ -64,6 +71,10 @@ func (q *Question) Command() [][]byte {
 	header = binary.AppendUvarint(header, uint64(q.Room))
 	if q.Kind == Page {
 		header = binary.AppendUvarint(binary.AppendUvarint(header, uint64(q.First)), uint64(q.End))
+	}
+	if q.Pool != 0 {
+		header[0] |= withPool
+		header = binary.BigEndian.AppendUint64(header, q.Pool)
 	}
 	header = append(header, q.Counts...)
 	return append([][]byte{[]byte("_search"), []byte(q.Index), header}, q.Args...)
@@ -79,14 +90,19 @@ func ParseQuestion(args [][]byte) (Question, error) {
 	}
 	r := codec.NewReader(args[2])
 	kind, digest, room := Kind(r.Byte()), r.Uint64(), r.Uvarint()
-	var first, end uint64
+	pooled := kind&withPool != 0
+	kind &^= withPool
+	var first, end, pool uint64
 	if kind == Page {
 		first, end = r.Uvarint(), r.Uvarint()
+	}
+	if pooled {
+		pool = r.Uint64()
 	}
 	if r.Failed() || kind > Page || max(room, first, end) > math.MaxInt32 {
 		return Question{}, ErrDamaged
 	}
-	return Question{Kind: kind, Index: string(args[1]), Catalog: digest, Room: int(room), First: int(first), End: int(end), Counts: r.Rest(), Args: args[3:]}, nil
+	return Question{Kind: kind, Index: string(args[1]), Catalog: digest, Room: int(room), First: int(first), End: int(end), Pool: pool, Counts: r.Rest(), Args: args[3:]}, nil
 }
 
 // Status is the type of an answer. The numbers are on the wire.
@@ -94,7 +110,8 @@ type Status uint8
 
 // The statuses.
 const (
-	// Done: the body is the requested result. It is empty for a Probe, and if the tablet's catalog differs from the question's.
+	// Done: the body is the requested result. It is empty for a Probe, and if the tablet's catalog differs from the question's. The number
+	// encodes the Limit.
 	Done Status = iota
 	// Building: the index lacks keys of the tablet. The number changes whenever the node makes progress with any of its indexes.
 	Building
@@ -112,6 +129,15 @@ type Answer struct {
 	Number           uint64
 	Body             []byte
 }
+
+// infinity is the bits of +Inf. An exclusive or with them encodes a Limit, so that 0 means none.
+const infinity = 0x7ff << 52
+
+// Limit returns the distance up to which the rows of a Done answer are complete. It is infinite without a Pool.
+func (a *Answer) Limit() float64 { return math.Float64frombits(a.Number ^ infinity) }
+
+// SetLimit sets the Limit.
+func (a *Answer) SetLimit(distance float64) { a.Number = math.Float64bits(distance) ^ infinity }
 
 // Append appends the answer as a reply.
 func (a *Answer) Append(out []byte) []byte {

@@ -20,6 +20,10 @@ func TestFormats(t *testing.T) {
 	if got, err := ParseQuestion(q.Command()); err != nil || !reflect.DeepEqual(got, q) || !bytes.HasSuffix(q.Command()[2], []byte("\xac\x02\x05\x07c")) {
 		t.Errorf("the question %q is parsed as %+v, %v", q.Command(), got, err)
 	}
+	q.Pool = 9
+	if got, err := ParseQuestion(q.Command()); err != nil || !reflect.DeepEqual(got, q) || q.Command()[2][0] != 0x84 {
+		t.Errorf("the question %q is parsed as %+v, %v", q.Command(), got, err)
+	}
 	a := Answer{Status: NeedsRoom, Layout: 3, Version: 4, Catalog: 258, Number: 300, Body: []byte("b")}
 	reply := a.Append(nil)
 	if string(reply) != "$14\r\n\x02\x03\x04\x00\x00\x00\x00\x00\x00\x01\x02\xac\x02b\r\n" {

@@ -8,6 +8,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/search/aggregate"
 	"github.com/quorddb/quord/internal/redis/search/query"
+	"github.com/quorddb/quord/internal/redis/search/scan"
 	"github.com/quorddb/quord/internal/redis/search/schema"
 	"github.com/quorddb/quord/internal/redis/search/shard"
 )
@@ -67,6 +68,10 @@ type Call struct {
 	cursorRows int
 	cursorIdle time.Duration
 
+	// rotation is that of the vector of KNN. share is nil except in a result of With.
+	rotation *scan.Rotation
+	share    *scan.Share
+
 	// tagField is the position of the field of FT.TAGVALS.
 	tagField int
 }
@@ -112,6 +117,9 @@ func Parse(x *schema.Index, args [][]byte) (*Call, error) {
 	p := parser{Call: c, words: words{rest: args[3:]}, count: defaultResults}
 	if err := p.parse(string(args[2])); err != nil {
 		return nil, err
+	}
+	if c.query.Nearest != nil {
+		c.rotation = new(scan.Rotation)
 	}
 	return c, nil
 }

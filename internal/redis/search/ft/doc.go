@@ -5,6 +5,7 @@
 //	Parse                              Parse
 //	SumCounts, if Call.NeedsCounts  <- Call.Counts
 //	Call.Lacking, if Call.Paged     <- Call.Part, with the content of few rows
+//	Call.Suffice, if Call.Pooled    <- Call.Part, without the rows that other tablets of the node beat
 //	Call.Merge                      <- Call.Part
 //	Result.Append or AppendNext
 //

@@ -14,6 +14,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/redis/search/document"
+	"github.com/quorddb/quord/internal/redis/search/scan"
 	"github.com/quorddb/quord/internal/redis/search/schema"
 	"github.com/quorddb/quord/internal/redis/search/shard"
 )
@@ -163,8 +164,13 @@ func (c *cluster) parts(args [][]byte) (call *Call, parts [][]byte, err error) {
 		}
 	}
 	parts, windows := make([][]byte, len(c.tablets)), slices.Repeat([]Window{AllRows}, len(c.tablets))
-	ask := func(i int) error {
+	var pool scan.Pool
+	ask := func(i int) (err error) {
 		v := c.tablets[i]
+		if len(c.tablets) > 1 && call.Pooled() { // the size of such a part depends on the earlier ones
+			parts[i], _, err = call.With(pool.Share(uint32(i))).Part(v, c.view(v), counts, windows[i], testRoom)
+			return err
+		}
 		part, needs, err := call.Part(v, c.view(v), counts, windows[i], 1000)
 		if needs > 0 {
 			if part, _, err = call.Part(v, c.view(v), counts, windows[i], needs); len(part) != needs {

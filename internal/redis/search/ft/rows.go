@@ -33,7 +33,7 @@ func (e *evaluation) rows(searches []*shard.Search, encodedCounts []byte, conten
 	}
 	selections, total, rows := make([]*selection, len(searches)), 0, 0
 	for i, search := range searches {
-		s := e.choose(search)
+		s := e.choose(search, i == 0)
 		s.score(encodedCounts, own)
 		s.keepBest(content != AllRows)
 		selections[i], total, rows = s, total+s.total, rows+s.rows
@@ -80,16 +80,19 @@ func (s *selection) keepBest(ordered bool) {
 	}
 }
 
-// choose evaluates the query.
-func (e *evaluation) choose(search *shard.Search) *selection {
+// choose evaluates the query. Only the first search of a tablet uses the call's pool.
+func (e *evaluation) choose(search *shard.Search, first bool) *selection {
 	c, m := e.call, search.Match(e.call.query)
 	if c.keys != nil {
 		m.KeepKeys(c.keys)
 	}
 	s := &selection{evaluation: e, search: search, matches: m, total: m.Len()}
 	nearest := c.query.Nearest
+	if nearest != nil && first && c.share != nil {
+		m.Pool(c.share, c.rotation)
+	}
 	switch by, ok := c.nearestFirst(); {
-	case nearest != nil && c.rows < nearest.K && (c.rows == 0 || ok && by == nearest.Distance):
+	case nearest != nil && c.nearestRows() < nearest.K:
 		s.total = min(m.WithVector(), nearest.K)
 		m.KeepNearest(c.rows)
 	case nearest != nil: // only the merge shows which of them are among the nearest of all tablets

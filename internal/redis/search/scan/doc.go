@@ -23,6 +23,8 @@
 // be near, and assumes that rounding errors have random directions. It finds more than 99% of the nearest vectors. Which ones it misses
 // depends on the order in which the vectors were added.
 //
+// The searches of several sets for one query can share their bounds (pool.go). The misses of the sieve then also depend on their order.
+//
 // The two inner loops are in assembly for amd64 and arm64 (loops.go). The build tag purego selects plain Go, with the same results.
 //
 // # Concurrency

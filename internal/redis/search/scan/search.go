@@ -20,6 +20,9 @@ type Search struct {
 	Spend func(nanoseconds int)
 	// Hold is told of memory that grows with the number of vectors, before it is allocated. It may be nil.
 	Hold func(bytes int)
+	// Share lets Nearest leave out the documents that other sets beat. Rotation is that of Vector. Both may be nil.
+	Share    *Share
+	Rotation *Rotation
 }
 
 // A Hit is a document with the distance that Search.Exact has returned for it.
@@ -38,17 +41,26 @@ func (v View) Nearest(s *Search, k int, sieve bool) []Hit {
 
 	// At least k documents are within the k-th smallest upper bound. Until a hit is read, its distance is its lower bound.
 	var hits []Hit
-	nearest := smallest{k: k}
-	v.scan(work, sieve && v.dimensions >= minSieveDimensions, math.Inf(1), func(c candidate) float64 {
+	nearest, own := s.Share.exchange(work, k, nil), smallest{k: k}
+	v.scan(work, sieve && v.dimensions >= minSieveDimensions, nearest.limit(), func(c candidate) float64 {
 		if last := len(hits) - 1; last >= 0 && hits[last].Document == c.document { // a document counts once towards k
 			hits[last].Distance = min(hits[last].Distance, c.low)
 		} else {
 			hits = appendHeld(work, hits, Hit{c.document, c.low})
 			nearest.add(work, c.high)
+			if s.Share != nil {
+				own.add(work, c.high)
+			}
 		}
 		return nearest.limit()
 	})
-	hits = sortedWithin(work, hits, nearest.limit())
+	limit := nearest.limit()
+	if s.Share != nil {
+		all := s.Share.exchange(work, k, own.heap)
+		limit = min(limit, all.limit())
+		s.Share.Limit = limit
+	}
+	hits = sortedWithin(work, hits, limit)
 
 	nearest.reset()
 	read := 0
@@ -97,7 +109,7 @@ func (v View) Within(s *Search, radius float64, distances bool) []Hit {
 // scan calls visit for each vector of an allowed document whose distance can be at most limit, by ascending documents. visit returns the new limit.
 func (v View) scan(work *meter, sieve bool, limit float64, visit func(candidate) float64) {
 	v.checkDimensions(work.search.Vector)
-	space := rotate(v.metric, work.search.Vector)
+	space := work.search.Rotation.of(v.metric, work.search.Vector)
 	defer workspaces.Put(space)
 	width, doubt := len(space.rotated), 1.0
 	if sieve {

@@ -17,6 +17,9 @@ type distance struct {
 	radius float64 // is infinite for KNN
 	// known holds the distances of the nearest documents after they have been chosen, in the order of the documents.
 	known []scan.Hit
+	// share and rotation are those of the scan.Search.
+	share    *scan.Share
+	rotation *scan.Rotation
 }
 
 // distanceOf returns the clause of a node of the kind VectorRange.
@@ -64,7 +67,7 @@ func (s *Search) measure(d *distance, document uint32) float64 {
 func (s *Search) scanVectors(d *distance, within bitset, fn func(*scan.Search)) {
 	before := s.held
 	fn(&scan.Search{
-		Vector: d.vector, Allowed: within, Spend: s.spend, Hold: s.hold,
+		Vector: d.vector, Allowed: within, Spend: s.spend, Hold: s.hold, Share: d.share, Rotation: d.rotation,
 		Exact: func(document uint32) float64 { return s.measure(d, document) },
 	})
 	s.hold(before - s.held)
@@ -103,6 +106,12 @@ func (m *Matches) WithVector() int {
 	s.markRows(s.view.fields[m.query.Nearest.Field].values.documents, m.set, set, everyRow)
 	s.release(set)
 	return set.count()
+}
+
+// Pool lets KeepNearest leave out the documents that those of other shards beat.
+func (m *Matches) Pool(share *scan.Share, rotation *scan.Rotation) {
+	d := m.distance(m.query.Nearest.Distance)
+	d.share, d.rotation = share, rotation
 }
 
 // KeepNearest keeps the n nearest documents by the query's KNN clause. Of those with equal distances it prefers the lower keys.
