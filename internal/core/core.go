@@ -41,6 +41,7 @@ import (
 	"github.com/quorddb/quord/internal/serving/quorum"
 	"github.com/quorddb/quord/internal/serving/readiness"
 	"github.com/quorddb/quord/internal/serving/router"
+	"github.com/quorddb/quord/internal/serving/spread"
 	"github.com/quorddb/quord/internal/serving/surveys"
 	"github.com/quorddb/quord/internal/serving/waits"
 	"github.com/quorddb/quord/internal/serving/witness"
@@ -176,20 +177,22 @@ type Core struct {
 	census    *census.Census      // of the shards of all nodes
 	fetches   fetching.Service    // reads of cold keys before their evaluation
 	long      longread.Reads      // reads that other goroutines evaluate
-	quorums   quorum.Reads        // reads that several replicas answer
-	waits     waits.Waits         // clients that wait for data
-	copies    acks.Writes         // writes that wait for replicas
-	txn       transactions        // over several tablets
-	lags      *lag.Tracker        // replicas that are behind
-	witness   *witness.Witness    // signatures for receipts
-	hints     *hints.Hints        // writes without a leader
-	notices   notices.Notices     // keyspace notifications, and changed keys for clients with a cache
-	locator   *locate.Locator     // lookups for operators
-	local     localread.Reader    // reads on the goroutines of clients
+	spread    *spread.Reads
+	quorums   quorum.Reads     // reads that several replicas answer
+	waits     waits.Waits      // clients that wait for data
+	copies    acks.Writes      // writes that wait for replicas
+	txn       transactions     // over several tablets
+	lags      *lag.Tracker     // replicas that are behind
+	witness   *witness.Witness // signatures for receipts
+	hints     *hints.Hints     // writes without a leader
+	notices   notices.Notices  // keyspace notifications, and changed keys for clients with a cache
+	locator   *locate.Locator  // lookups for operators
+	local     localread.Reader // reads on the goroutines of clients
 	policies  atomic.Pointer[policy.Policies]
 	format    atomic.Uint32 // see Format
 	replicas  atomic.Int32  // of each tablet, in the registry
 	rules     atomic.Pointer[pipeline.Rules]
+	spreads   atomic.Bool
 
 	out    *wire.Outbox // messages for other nodes
 	turn   Turn         // effects of the current turn

@@ -9,6 +9,7 @@ import (
 	"github.com/quorddb/quord/internal/serving/fetching"
 	"github.com/quorddb/quord/internal/serving/longread"
 	"github.com/quorddb/quord/internal/serving/quorum"
+	"github.com/quorddb/quord/internal/serving/spread"
 	"github.com/quorddb/quord/internal/serving/waits"
 )
 
@@ -33,6 +34,7 @@ func (c *Core) Footprint() []tablet.Usage {
 	return append(slices.Concat(c.router.Footprint(), c.hints.Footprint(), c.txn.coordinator.Footprint(), c.txn.participant.Footprint(), c.indexes.Footprint()), []tablet.Usage{
 		{Name: "deferred reads of other nodes", Size: max(len(c.deferred.reads), len(c.deferred.scans)), Limit: maxDeferred},
 		{Name: "keys that wait for a fetch", Size: c.fetches.Waiting(), Limit: fetching.MaxWaiting},
+		{Name: "rounds of reads on several tablets", Size: c.spread.Len(), Limit: spread.Limit},
 		{Name: "long reads", Size: c.long.Len(), Limit: longread.Limit},
 		{Name: "quorum reads under way", Size: c.quorums.Len(), Limit: quorum.Limit},
 		{Name: "clients that wait for data", Size: c.waits.Len(), Limit: waits.Limit},

@@ -95,9 +95,9 @@ func TestALookWaitsForACommittedBatch(t *testing.T) {
 	b := w.fetchByHand(n, tabletSlots)
 	b.mustPrepare()
 	w.want("the commit", b.commit(), ":1\r\n")
-	w.planned(n, "MGET", key(0), "{"+b.key+"}free")
-	if reply, rounds := w.planned(n, "MGET", key(0), b.key); reply != "*2\r\n_\r\n"+bulk("new") || rounds != 2 {
-		t.Errorf("MGET answers %q after %d rounds", reply, rounds)
+	w.planned(n, getAll(key(0), "{"+b.key+"}free")...)
+	if reply, rounds := w.planned(n, getAll(key(0), b.key)...); reply != "*2\r\n_\r\n"+bulk("new") || rounds != 2 {
+		t.Errorf("the read answers %q after %d rounds", reply, rounds)
 	}
 }
 

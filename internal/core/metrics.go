@@ -137,6 +137,7 @@ func (c *Core) handOverAll() (asked int) {
 func (c *Core) Stop(f *request.Failure) {
 	c.local.Stop()
 	c.router.Stop(f)
+	c.spread.Stop()
 	c.hints.Stop(f)
 	c.limit.keeper.Stop()
 	for _, id := range slices.Sorted(maps.Keys(c.transfers.out)) { // in a fixed order, for reproducible simulations

@@ -24,6 +24,7 @@ func (c *Core) Replicas() int { return int(c.replicas.Load()) }
 func (c *Core) adoptPolicies(r *registry.Registry) {
 	c.replicas.Store(int32(r.Settings().Replicas))
 	c.rules.Store(rulesOf(r.Settings()))
+	c.spreads.Store(r.Settings().Has(format.NodeReads) && len(r.Members()) > 1)
 	if p := r.Policies(); !p.Equal(c.Policies()) {
 		c.policies.Store(&p)
 	}

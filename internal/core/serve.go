@@ -17,12 +17,13 @@ func (c *Core) Submit(reqs []*request.Request) {
 			c.submit(r)
 		}
 	})
+	c.spread.Flush()
 }
 
 // TryRead evaluates a read on the calling goroutine if the read lease or the level of the request permits it, and reports whether
 // it did. mono must be a time after the request arrived, on the clock of Now.
 func (c *Core) TryRead(mono time.Duration, r *request.Request) bool {
-	return !c.hints.Hides(r) && c.local.TryRead(mono, r)
+	return !r.Spread && !c.hints.Hides(r) && c.local.TryRead(mono, r)
 }
 
 // HasReplica reports whether this node has a replica of a tablet that it can read.
@@ -42,6 +43,8 @@ func (c *Core) submit(r *request.Request) {
 		r.End(nil, &request.Failure{Outcome: request.Busy, Message: "this node is not in a cluster yet"})
 	case c.wrongCluster != nil && r.Tablet != System:
 		r.End(nil, &request.Failure{Outcome: request.NoMajority, Message: c.wrongCluster.Error()})
+	case r.Spread:
+		c.spread.Submit(r)
 	case r.Tablet != System && c.hints.Concerns(r):
 		c.hints.Submit(r)
 	case r.Tablet != System && r.Write:

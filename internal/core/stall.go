@@ -6,7 +6,10 @@ import "github.com/quorddb/quord/internal/base/ident"
 // wait for the store, also between two calls of Apply and after Syncs.Anticipate: they use neither the store nor the replicas.
 
 // ExpireRequests ends the requests that have reached their deadline: those of this node's clients, and those that it makes for them.
-func (c *Core) ExpireRequests() { c.router.Expire() }
+func (c *Core) ExpireRequests() {
+	c.router.Expire()
+	c.spread.Expire()
+}
 
 // AnnounceStall tells the other members that this node's disk hangs. It calls send for each frame. The caller then closes the
 // connections, so that the others elect new leaders, as after the death of this node.

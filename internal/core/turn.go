@@ -38,7 +38,7 @@ func (c *Core) HasWork() bool {
 		return false
 	}
 	return len(c.dirty) > 0 || c.deferred.waiting() || c.members.HasWork() || !c.turn.extra.Empty() || len(c.turn.onPersisted) > 0 ||
-		c.notices.HasWork() || c.txn.hasWork() || c.backups.HasWork() || c.router.HasWork() ||
+		c.notices.HasWork() || c.txn.hasWork() || c.backups.HasWork() || c.router.HasWork() || c.spread.Queued() ||
 		c.syncs.first() && (c.now.Mono >= c.transfers.dueAt() || c.hints.HasWork() || c.out.Pending())
 }
 
@@ -58,6 +58,7 @@ func (c *Core) Turn() *Turn {
 		c.stepTransfers()
 	}
 	c.runDeferred()
+	c.spread.Flush()
 	c.hints.Step()
 	c.txn.step()
 	t := &c.turn

@@ -24,6 +24,9 @@ func (b *backend) Format() format.Number { return b.node.worker.core.Format() }
 // Rules implements server.Backend.
 func (b *backend) Rules() pipeline.Rules { return b.node.worker.core.Rules() }
 
+// Spreads implements server.Backend.
+func (b *backend) Spreads() bool { return b.node.worker.core.Spreads() }
+
 // Replicas implements server.Backend.
 func (b *backend) Replicas() int { return b.node.worker.core.Replicas() }
 

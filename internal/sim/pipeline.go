@@ -174,6 +174,9 @@ func (q *Pipeline) Slots() *slot.Map { return q.p.core.Slots() }
 // Rules implements pipeline.Host.
 func (q *Pipeline) Rules() pipeline.Rules { return q.p.core.Rules() }
 
+// Spreads implements pipeline.Host.
+func (q *Pipeline) Spreads() bool { return q.p.core.Spreads() }
+
 // Floors implements pipeline.Host.
 func (q *Pipeline) Floors() *pipeline.Floors { return &q.p.floors }
 

@@ -109,7 +109,7 @@ var layout = map[string]struct {
 	"internal/redis/search/aggregate": {pure, "resp"},
 	"internal/redis/search/shard":     {pure, "geo lua/elementary search/query search/scan search/schema search/text"},
 	"internal/redis/search/document":  {pure, "collection eval geo jsondoc jsonpath jsontext record search/schema search/shard"},
-	"internal/redis/search/ft":        {pure, "codec eval jsontext record resp search/aggregate search/catalog search/document search/query search/schema search/shard"},
+	"internal/redis/search/ft":        {pure, "codec eval jsontext record resp search/aggregate search/catalog search/document search/query search/scan search/schema search/shard"},
 	"internal/redis/search/exchange":  {pure, "codec resp"},
 	"internal/redis/command":          {pure, "acl codec collection eval eviction format ledger longstring lua parts quota rdb record resp role script search/catalog slot types/bf types/hash types/json types/list types/set types/str types/stream types/zset watch"},
 	"internal/redis/command/memview":  {pure, "collection command eval format record script slot"},
@@ -173,7 +173,7 @@ var layout = map[string]struct {
 	"internal/serving/mover":        {pure, "command eval fanout format pipeline registry request resp serving slot"},
 	"internal/serving/hot":          {pure, "admin collection command eval format record request resp script slot"},
 	"internal/serving/localread":    {pure, "eviction format kv request slot slowmotion statemachine tablet txn"},
-	"internal/serving/indexing":     {pure, "command eval kv record request resp search/catalog search/document search/exchange search/ft search/schema search/shard serving slot statemachine tablet"},
+	"internal/serving/indexing":     {pure, "command eval kv record request resp search/catalog search/document search/exchange search/ft search/scan search/schema search/shard serving slot statemachine tablet"},
 	"internal/serving/fanout":       {pure, "format pipeline request slot"},
 	"internal/serving/blocking":     {pure, "command eval fanout pipeline request resp slot types/stream"},
 	"internal/serving/watching":     {pure, "command eval fanout format pipeline request slot"},
@@ -183,13 +183,14 @@ var layout = map[string]struct {
 	"internal/serving/allkeys":      {pure, "command eval fanout format record request resp search/catalog slot"},
 	"internal/serving/gather":       {pure, "eval fanout format pipeline request resp search/catalog search/exchange search/ft search/schema slot"},
 	"internal/serving/longread":     {pure, "collection eval ident kv longstring record request serving statemachine tablet"},
+	"internal/serving/spread":       {pure, "codec eval ident pipeline record request resp serving slot statemachine tablet wire"},
 	"internal/serving/quorum":       {pure, "ident longread request resp serving statemachine tablet wire"},
 
 	"internal/core": {
 		pure,
 		`acks admin backlog census clocks collection command coordinator cut disks distance eval eventlog eviction failover family fetching format growth heavy hint hints history ident indexing
 		kv lag layouts limits links localread locate longread membership mover notices outage pages participant pipeline placement policy pubsub quorum quota
-		readiness record recovery registry request resp ring router serving sessiontoken slot statemachine survey surveys tablet tabletime txn upgrade
+		readiness record recovery registry request resp ring router serving sessiontoken slot spread statemachine survey surveys tablet tabletime txn upgrade
 		waits wire witness`,
 	},
 	"internal/core/driver": {pure, "core ident kv membership notices request"},

@@ -54,6 +54,8 @@ func someMessages() []Message {
 		&NodeStatus{Version: "v", History: 300, Search: []byte("summary")},
 		&NodeStatus{Version: "v", Links: []Link{{Node: nodeID(1), RoundTrip: 150 * time.Millisecond, Rate: 5000}, {Node: nodeID(2), RoundTrip: time.Microsecond}}},
 		&NodeStatus{Version: "v", Disk: Disk{Size: 1 << 40, Free: 300, Stored: 2, Data: 1, Declines: true, Sync: time.Hour}, LeaveAwaits: []ident.NodeID{nodeID(1)}},
+		&KeysRequest{Ticket: 300, Shares: []byte("keys")},
+		&KeysReply{Ticket: 300, Shares: []byte("values")},
 		&IndexSurvey{Ticket: 300},
 		&IndexReport{Ticket: 300, Indexes: []byte("indexes")},
 		&Invalidations{Origin: 1 << 63, Number: 300},

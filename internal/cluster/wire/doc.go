@@ -68,6 +68,8 @@
 //	Report              ticket, revision of the registry, then the node's tablets (package survey)
 //	IndexSurvey         ticket: requests an IndexReport
 //	IndexReport         ticket, then the node's part of each index (package census)
+//	KeysRequest         ticket, then keys of several tablets (package spread)
+//	KeysReply           ticket, then the answers of some of these tablets
 //	BackupRead          ticket, backup, tablet, index of the cut, cursor (package parts), then a pattern
 //	BackupPage          ticket, the text of a problem, the next cursor, then items (package parts)
 //	BackupNotice        backup, its state (1 byte), tablet

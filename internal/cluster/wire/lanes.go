@@ -35,6 +35,10 @@ func laneFor(m Message) links.Lane {
 		size = len(m.Commands)
 	case *PreviewReply:
 		size = len(m.Reply)
+	case *KeysRequest:
+		size = len(m.Shares)
+	case *KeysReply:
+		size = len(m.Shares)
 	case *Part:
 		size = len(m.Data)
 	case *SnapshotChunk, *BackupPage:

@@ -60,6 +60,8 @@ const (
 	KindIndexReport
 	KindLane
 	KindInvalidations
+	KindKeysRequest
+	KindKeysReply
 )
 
 // Message is a message from one node to another.
@@ -698,6 +700,10 @@ func decode(kind Kind, body []byte) (any, error) {
 		m = &IndexSurvey{Ticket: r.Uvarint()}
 	case KindIndexReport:
 		m = &IndexReport{Ticket: r.Uvarint(), Indexes: r.Rest()}
+	case KindKeysRequest:
+		m = &KeysRequest{Ticket: r.Uvarint(), Shares: r.Rest()}
+	case KindKeysReply:
+		m = &KeysReply{Ticket: r.Uvarint(), Shares: r.Rest()}
 	case KindSurvey:
 		m = &Survey{Ticket: r.Uvarint()}
 	case KindReport:

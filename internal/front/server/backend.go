@@ -53,6 +53,8 @@ type Backend interface {
 	Format() format.Number
 	// Rules returns how commands on several tablets are executed. It only loads a pointer.
 	Rules() pipeline.Rules
+	// Spreads reports whether Submit takes Spread requests.
+	Spreads() bool
 	// Replicas returns the number of replicas that each tablet should have. It only loads a number.
 	Replicas() int
 	// HintWaits reports whether a hint of this node's clients up to a position (request.Request.Hint) is still to be merged. It only

@@ -133,6 +133,8 @@ func (n *fakeNode) Format() format.Number {
 
 func (n *fakeNode) Rules() pipeline.Rules { return n.rules }
 
+func (n *fakeNode) Spreads() bool { return false }
+
 func (n *fakeNode) Replicas() int { return 3 }
 
 func (n *fakeNode) HintWaits(uint64) bool { return false }

@@ -100,7 +100,13 @@ func (v *readView) Applied() uint64 { return v.r.Applied }
 // Look implements eval.Looker.
 func (v *readView) Look(key []byte) (version uint64, expiring bool) {
 	v.expiredVersion = 0
-	switch r, found := v.peek(key); {
+	r, found := v.peek(key)
+	return v.versionOf(&r, found)
+}
+
+// versionOf is Look for the key that Get has just read.
+func (v *readView) versionOf(r *record.Record, found bool) (version uint64, expiring bool) {
+	switch {
 	case found:
 		return max(r.Version, v.r.Swaps.at(v.selected)), r.PartsExpireAt != 0
 	case v.expiredVersion != 0:

@@ -38,7 +38,8 @@ type Connection struct {
 	// the coordinator only during a move. It may change only while the plan is empty.
 	Attempt uint32
 
-	apart int // the number of further pipelines that enclose no reads
+	apart     int // the number of further pipelines that enclose no reads
+	spreading spreading
 
 	wrote bool // a write of the pipeline may have been applied, or is about to be
 
@@ -250,6 +251,6 @@ func (p *Plan) willWrite() bool {
 func (p *Plan) End(caughtUp bool) {
 	c := p.conn
 	if caughtUp && (!c.failed || c.late) || c.failed && !p.host.More() {
-		*c = Connection{Attempt: c.Attempt, apart: max(c.apart-1, 0)}
+		*c = Connection{Attempt: c.Attempt, apart: max(c.apart-1, 0), spreading: c.spreading}
 	}
 }

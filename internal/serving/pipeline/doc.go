@@ -29,7 +29,8 @@
 //
 // From format 2 on, the coordinator executes the commands whose keys lie in several tablets, and the scripts that a tablet has
 // refused for a key of another one (Rules). MGET, EXISTS, TOUCH and transactions that only read are divided, and confirmed by one or two
-// looks at the versions of their keys. Most writes wait for the earlier commands on all tablets.
+// looks at the versions of their keys. From format 6 on, package spread tries the first three beforehand (spread.go).
+// Most writes wait for the earlier commands on all tablets.
 //
 // So it does with the commands on keys that are moving to another slot, also in a cluster of one tablet (package mover).
 //

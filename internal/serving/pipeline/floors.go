@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// floorLife is how long a floor holds after it was asked for. `quord recover` sets a log back, which takes longer.
-const floorLife = time.Second
+// FloorLife is how long a floor holds after it was asked for. `quord recover` sets a log back, which takes longer.
+const FloorLife = time.Second
 
 // Floors holds a floor for each tablet: the applied index in the latest answer of its leader to a look. All entries up to it are
 // committed, and visible to every later read. Nothing else gives a floor: a follower may apply an entry before its leader, a client's
@@ -25,7 +25,7 @@ type floor struct {
 
 // at returns the index, or 0 if it is too old.
 func (f floor) at(now time.Duration) uint64 {
-	if now-f.asked > floorLife {
+	if now-f.asked > FloorLife {
 		return 0
 	}
 	return f.index

@@ -22,6 +22,7 @@ type cluster struct {
 	plan      *Plan
 	conn      Connection
 	rules     Rules
+	spreads   bool
 	now       time.Duration
 	more      bool              // the client has sent further commands
 	following []request.Command // those of them that the host can see
@@ -69,6 +70,7 @@ func newCluster(tablets int) *cluster {
 func (c *cluster) Ended(*request.Request)       {}
 func (c *cluster) Now() time.Duration           { return c.now }
 func (c *cluster) Rules() Rules                 { return c.rules }
+func (c *cluster) Spreads() bool                { return c.spreads }
 func (c *cluster) Floors() *Floors              { return &c.floors }
 func (c *cluster) Verdicts() *Verdicts          { return &c.verdicts }
 func (c *cluster) Start(q *request.Request)     { c.started = append(c.started, q) }
@@ -109,7 +111,7 @@ func (c *cluster) serve(q *request.Request) {
 			return
 		}
 	}
-	elsewhere := func(key []byte) bool { return !q.Coordinated && c.slots.TabletOf(0, key) != q.Tablet }
+	elsewhere := func(key []byte) bool { return !q.Coordinated && !q.Spread && c.slots.TabletOf(0, key) != q.Tablet }
 	if !q.Coordinated && Outdated(c.slots, q) && slices.ContainsFunc(q.Commands, func(cmd request.Command) bool {
 		return cmd.ConcernsAllKeys() || !cmd.EachKey(func(_ uint8, key []byte) bool { return !elsewhere(key) })
 	}) {

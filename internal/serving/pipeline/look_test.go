@@ -127,10 +127,10 @@ func TestFloorsOfNewTablets(t *testing.T) {
 // After `quord recover`, new writes may have lower indexes than an old floor.
 func TestOldFloors(t *testing.T) {
 	c, run, _, _ := withFloors()
-	c.now += floorLife
+	c.now += FloorLife
 	run("MGET @0 @1")
 	want(t, "requests", c.sent, firstLook)
-	c.now += floorLife + 1
+	c.now += FloorLife + 1
 	run("MGET @0 @1")
 	want(t, "an old floor counts", c.sent, firstLook, secondLook)
 

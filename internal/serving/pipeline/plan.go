@@ -27,6 +27,8 @@ type Host interface {
 	Slots() *slot.Map
 	// Rules returns the rules of the cluster.
 	Rules() Rules
+	// Spreads reports whether the node takes Spread requests.
+	Spreads() bool
 	// Floors and Verdicts return those of the node.
 	Floors() *Floors
 	Verdicts() *Verdicts
@@ -84,6 +86,8 @@ type Plan struct {
 	order    order
 	joint    *Run // the request to the coordinator, if it has the latest command
 
+	spread *Run // if not nil, it has all commands
+
 	enclosing []*Run // the runs with reads among their writes
 
 	begun     bool // a run has ended
@@ -99,6 +103,7 @@ type call struct {
 
 	coordinated bool  // the coordinator executes the command
 	waited      bool  // the command is a write that takes a further wave, because it waits for other tablets
+	spread      bool  // the command is in a Spread request, and its keys lie in several tablets
 	misses      uint8 // second looks that have found a change
 }
 
@@ -170,6 +175,10 @@ func (p *Plan) Add(cmd *request.Command, size int, o Options) (c Call, ok bool) 
 	if one && cmd.Spec.Destination != nil {
 		_, one = TabletOf(p.slots, *cmd)
 	}
+	if (!one || p.spread != nil) && p.spreads(cmd, size, o) {
+		p.calls = append(p.calls, call{place: p.spread.add(cmd, size), spread: !one})
+		return Call(len(p.calls) - 1), true
+	}
 	if !one {
 		if cmd.Spec.Split == eval.None && !p.rules.Coordinator {
 			return 0, false
@@ -195,6 +204,9 @@ func (p *Plan) AddTo(tablet uint32, cmd request.Command, size int, o Options) Ca
 }
 
 func (p *Plan) newCall() (Call, *call) {
+	if p.spread != nil {
+		p.divideSpread(0)
+	}
 	p.calls = append(p.calls, call{})
 	return Call(len(p.calls) - 1), &p.calls[len(p.calls)-1]
 }
@@ -442,6 +454,6 @@ func (p *Plan) clearWaves() {
 		p.waves[w] = p.waves[w][:0]
 	}
 	p.last, p.depth, p.wave, p.floor = p.last[:0], 0, 0, 0
-	p.enclosing = p.enclosing[:0]
+	p.enclosing, p.spread = p.enclosing[:0], nil
 	p.order, p.joint, p.scattered, p.looked = order{}, nil, false, false
 }

@@ -14,7 +14,7 @@ import (
 const CrossSlot = "CROSSSLOT Keys in request don't hash to the same slot"
 
 // Divided reports whether a command has parts in several tablets.
-func (p *Plan) Divided(c Call) bool { return p.calls[c].divided != nil }
+func (p *Plan) Divided(c Call) bool { return p.calls[c].divided != nil || p.calls[c].spread }
 
 // Answer returns a tablet's reply to a command as RESP3, without a copy. If value is not nil, it follows the reply, and
 // then CRLF. Answer returns nil if the command still waits, has failed, or is divided.
