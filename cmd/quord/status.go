@@ -88,6 +88,7 @@ func (a *app) printStatus(s admin.Status) error {
 	if s.HistoryBytes > 0 && s.Settings != nil {
 		fmt.Fprintf(a.out, "history  %s of changes, with `quord set history %s`\n", bytesText(s.HistoryBytes), s.Settings.History)
 	}
+	printScrub(a.out, s.Scrub)
 	printSearch(a.out, s.Search)
 	fmt.Fprintf(a.out, "time     %s\n", tabletTime(s.Time))
 	printLinks(a.out, &s)
@@ -229,4 +230,16 @@ func busy(s admin.Status) string {
 		parts = append(parts, part)
 	}
 	return strings.Join(parts, "; ")
+}
+
+// printScrub prints the age of the oldest scrub, unless all nodes have just checked their data.
+func printScrub(out io.Writer, s *admin.Scrub) {
+	if s == nil || s.AgeSeconds < 60 {
+		return
+	}
+	text := "scrub    the last check of all data on node %s ended %s ago\n"
+	if s.FirstRound {
+		text = "scrub    the first check of all data on node %s began %s ago\n"
+	}
+	fmt.Fprintf(out, text, s.Node, seconds(s.AgeSeconds))
 }

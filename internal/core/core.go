@@ -166,7 +166,7 @@ type Core struct {
 	limit     dataLimit           // CONFIG SET maxmemory
 	repairs   repairs             // repairs of damaged replicas
 	backups   *cut.Node           // cuts and snapshots for backups
-	scrub     scrub               // background check of the stored data
+	scrub     scrubbing           // background check of the stored data
 	advice    outage.Remedies     // the operator's next step
 	surveys   *surveys.Surveys    // questions about all tablets
 	ready     *readiness.Progress // whether clients may use the node

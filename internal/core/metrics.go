@@ -61,6 +61,8 @@ type Metrics struct {
 	Fetched, FetchWaits uint64
 	// Scrubs counts the completed scrubs of all stored data.
 	Scrubs uint64
+	// ScrubSeconds is the time since the present one has begun.
+	ScrubSeconds uint64
 	// TimeOffset is the largest deviation of a tablet led here from the clocks; negative means behind. TabletsOff is
 	// the number of tablets that deviate by more than an hour. Synced is true if this node's clock is synchronised.
 	TimeOffset time.Duration
@@ -77,7 +79,8 @@ func (c *Core) Metrics() Metrics {
 		HeldWrites: c.copies.Len(), HeldWritesLimit: acks.Limit, ShortWrites: c.copies.Short(),
 		Receiving: len(c.transfers.in), ReceivingLimit: maxIncoming,
 		MinFree: c.cfg.MinFree, DiskLow: c.disk.low, DiskFull: c.disk.full, Refused: c.disk.refused, Dropped: c.disk.dropped,
-		Corrupt: len(c.repairs.active), CorruptFound: c.repairs.corruptFound, Diverged: c.repairs.diverged, Repaired: c.repairs.repaired, Scrubs: c.scrub.rounds,
+		Corrupt: len(c.repairs.active), CorruptFound: c.repairs.corruptFound, Diverged: c.repairs.diverged, Repaired: c.repairs.repaired, Scrubs: c.scrub.Rounds,
+		ScrubSeconds: c.scrub.Report(c.now.Wall).Seconds,
 	}
 	for _, p := range c.tablets {
 		found, missed := p.reads.Lookups().Load()

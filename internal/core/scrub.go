@@ -2,10 +2,12 @@ package core
 
 import (
 	"errors"
+	"sort"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/record"
-	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/serving/scrub"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
@@ -19,12 +21,10 @@ const (
 	ignoreAfterRepair = 10 * time.Minute
 )
 
-// scrub is the position of the scrub.
-type scrub struct {
+// scrubbing is the state of the scrub. The system group follows the last tablet.
+type scrubbing struct {
+	scrub.Progress
 	at      time.Duration // time of the next read
-	tablet  int           // index of the next tablet; the system group follows the last one
-	cursor  tablet.Cursor // position within the tablet
-	rounds  uint64        // completed passes over all data
 	reading bool          // a part is being read
 }
 
@@ -38,13 +38,16 @@ func (c *Core) tickScrub() {
 	if s.reading {
 		return
 	}
+	if c.Format().Has(format.StoredScrub) && !c.disk.full {
+		s.Save(func(w *kv.Write) {
+			c.turn.add(w)
+			c.turn.sync = true // a node without writes may never sync otherwise
+		})
+	}
 	// Skip tablets that this node does not hold or that are being repaired.
 	for range len(c.tablets) + 1 {
-		p := c.system
-		if s.tablet < len(c.tablets) {
-			p = c.tablets[s.tablet]
-		}
-		if p.group == nil || !p.group.Initialized() || p.group.Corruption() != nil {
+		p := c.tablet(s.Tablet)
+		if p == nil || p.group == nil || !p.group.Initialized() || p.group.Corruption() != nil {
 			c.scrubNext()
 			continue
 		}
@@ -56,7 +59,7 @@ func (c *Core) tickScrub() {
 // scrubPart reads the next part of a replica. Another goroutine waits for the disk, if the store has one.
 func (c *Core) scrubPart(p *tabletState) {
 	s, g := &c.scrub, p.group
-	scrubber, slots, next := g.Scrubber(), g.Slots(), s.cursor
+	scrubber, slots, next := g.Scrubber(), g.Slots(), s.Cursor
 	var done bool
 	var err error
 	run := c.inBackground
@@ -69,7 +72,6 @@ func (c *Core) scrubPart(p *tabletState) {
 		if p.group != g || g.Slots() != slots {
 			return // the part is read again
 		}
-		s.cursor = next
 		unreadable := errors.Is(err, kv.ErrCorrupt) && !errors.Is(err, record.ErrChecksum)
 		switch {
 		case unreadable && p.repairedAt > 0 && c.now.Mono < p.repairedAt+ignoreAfterRepair:
@@ -83,6 +85,8 @@ func (c *Core) scrubPart(p *tabletState) {
 		}
 		if done {
 			c.scrubNext()
+		} else {
+			s.Advance(next)
 		}
 	})
 }
@@ -90,15 +94,18 @@ func (c *Core) scrubPart(p *tabletState) {
 // scrubNext moves on to the next tablet, and after the last one checks the registry.
 func (c *Core) scrubNext() {
 	s := &c.scrub
-	s.cursor = tablet.Cursor{}
-	s.tablet++
-	if s.tablet > len(c.tablets) {
-		s.tablet = 0
-		s.rounds++
-		if damaged, err := c.members.CheckStored(); err != nil {
-			c.fail(err)
-		} else if damaged {
-			c.repairs.corruptFound++
+	if s.Tablet != System {
+		next := System
+		if i := sort.Search(len(c.tablets), func(i int) bool { return c.tablets[i].id > s.Tablet }); i < len(c.tablets) {
+			next = c.tablets[i].id
 		}
+		s.Begin(next)
+		return
+	}
+	s.EndRound(c.now.Wall)
+	if damaged, err := c.members.CheckStored(); err != nil {
+		c.fail(err)
+	} else if damaged {
+		c.repairs.corruptFound++
 	}
 }

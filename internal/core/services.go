@@ -22,6 +22,7 @@ import (
 	"github.com/quorddb/quord/internal/serving/participant"
 	"github.com/quorddb/quord/internal/serving/quorum"
 	"github.com/quorddb/quord/internal/serving/readiness"
+	"github.com/quorddb/quord/internal/serving/scrub"
 	"github.com/quorddb/quord/internal/serving/spread"
 	"github.com/quorddb/quord/internal/serving/surveys"
 	"github.com/quorddb/quord/internal/serving/waits"
@@ -53,6 +54,7 @@ func (c *Core) startServices() (err error) {
 	c.advice = outage.Remedies{
 		Advice: outage.Advice{Node: node}, Surveys: c.surveys, Store: c.store, Addr: cfg.Addresses.RESP, Damaged: func(t uint32) bool { return c.tablet(t).corrupt != nil },
 	}
+	c.scrub.Progress = scrub.Load(c.store, c.now.Wall)
 	c.lags = lag.New(node, c.transfers.receivers)
 	c.spread = spread.New(node, spreadHost{c}, cfg.RequestTimeout)
 	c.services = []serving.Service{&c.quorums, c.hints, &c.waits, c.txn.participant, c.txn.coordinator, c.witness, &c.copies, &c.master, c.backups, c.surveys, c.lags, c.indexes, c.census, &c.fetches, c.spread}

@@ -22,6 +22,7 @@ import (
 	"github.com/quorddb/quord/internal/serving/distance"
 	"github.com/quorddb/quord/internal/serving/layouts"
 	"github.com/quorddb/quord/internal/serving/outage"
+	"github.com/quorddb/quord/internal/serving/scrub"
 )
 
 // RingInfo describes the nodes in the order of their first tokens on the ring.
@@ -115,6 +116,7 @@ func (c *Core) ownStatus() wire.NodeStatus {
 		p.PlainClients, p.PlainSeen = uint64(plain.Connections), uint64(plain.LastSeenSeconds+1)
 	}
 	slow := c.heavy.Long.Scripts.Slowest(c.now.Wall)
+	p.Scrub = c.scrub.Report(c.now.Wall)
 	p.Lanes, p.Idle = uint64(c.processors.Lanes), uint64(100*c.processors.Idle)
 	p.Growth, p.Disk, p.LeaveAwaits = reportGrowth(c), reportDisk(c), c.advice.LeaveAwaits()
 	p.Tablets, p.Collection = survey.Append(nil, c.importantTablets()), c.largestCollection()
@@ -265,6 +267,7 @@ func (c *Core) StatusInfo() admin.Status {
 		distances.Add(m.ID, &p)
 		search.Add(m.ID, p.Search, c.advice.Describe)
 		explainDiskBound(&out, c.advice.Describe(m.ID), p.DiskBound)
+		scrub.AddTo(&out, m.ID.Short(), p.Scrub)
 		addHints(&out, m.ID.Short(), p.Hints)
 		if users := c.members.Registry().Users().Revision; c.members.MayLack(&m, users) {
 			out.Warnings = append(out.Warnings, fmt.Sprintf("%s has not confirmed the users of revision %d: it may still accept older passwords and rights", c.advice.Describe(m.ID), users))

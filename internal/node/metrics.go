@@ -60,6 +60,7 @@ func (n *Node) coreMetrics(e httpd.Emitter) {
 	e.Counter("quord_fetched_reads_total", "Reads with which cold keys were fetched before their evaluation.", float64(f.Fetched))
 	e.Counter("quord_worker_disk_waits_total", "Reads of cold keys for which the worker has waited.", float64(f.FetchWaits+n.store.DiskWaits()))
 	e.Counter("quord_scrubs_total", "Completed scrubs, which verify the checksums of all data on this node.", float64(f.Scrubs))
+	e.Gauge("quord_scrub_age_seconds", "Time since the last scrub was completed, or since the first one began.", float64(f.ScrubSeconds))
 	e.Gauge("quord_disk_floor_bytes", "Disk space that should stay free; compare quord_store_disk_free_bytes.", float64(f.MinFree))
 	e.Gauge("quord_disk_low", "1 while less than quord_disk_floor_bytes is free: the node transfers leadership to other nodes.", gauge(f.DiskLow))
 	e.Gauge("quord_disk_tight", "1 while the node accepts no log entries because of low disk space.", gauge(f.DiskFull))

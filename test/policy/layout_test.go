@@ -184,13 +184,14 @@ var layout = map[string]struct {
 	"internal/serving/gather":       {pure, "eval fanout format pipeline request resp search/catalog search/exchange search/ft search/schema slot"},
 	"internal/serving/longread":     {pure, "collection eval ident kv longstring record request serving statemachine tablet"},
 	"internal/serving/spread":       {pure, "codec eval ident pipeline record request resp serving slot statemachine tablet wire"},
+	"internal/serving/scrub":        {pure, "admin codec kv tablet wire"},
 	"internal/serving/quorum":       {pure, "ident longread request resp serving statemachine tablet wire"},
 
 	"internal/core": {
 		pure,
 		`acks admin backlog census clocks collection command coordinator cut disks distance eval eventlog eviction failover family fetching format growth heavy hint hints history ident indexing
 		kv lag layouts limits links localread locate longread membership mover notices outage pages participant pipeline placement policy pubsub quorum quota
-		readiness record recovery registry request resp ring router serving sessiontoken slot spread statemachine survey surveys tablet tabletime txn upgrade
+		readiness record recovery registry request resp ring router scrub serving sessiontoken slot spread statemachine survey surveys tablet tabletime txn upgrade
 		waits wire witness`,
 	},
 	"internal/core/driver": {pure, "core ident kv membership notices request"},

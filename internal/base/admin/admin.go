@@ -142,6 +142,8 @@ type Status struct {
 	Move *Move `json:"move,omitempty"`
 	// Settings is nil if the node that answers is too old for it.
 	Settings *Settings `json:"settings,omitempty"`
+	// Scrub is nil if the node that answers is too old for it.
+	Scrub *Scrub `json:"scrub,omitempty"`
 	// Search is nil if the cluster has no index.
 	Search *Search `json:"search,omitempty"`
 	// Links describes the connections between the nodes, the longest first. A large cluster lists only some.

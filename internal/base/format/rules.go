@@ -9,6 +9,7 @@ var (
 	UnorderedPipelines = define(six, "`quord set pipelines unordered` keeps the order of a pipeline's writes only within a slot.")
 	NodeReads          = define(six, "MGET, EXISTS and TOUCH on several tablets send one request to each node.")
 	NearestBounds      = define(six, "The tablets of one node share the work of a KNN search.")
+	StoredScrub        = define(six, "The scrub continues after a restart where it was.")
 	FullDisks          = define(six, "A member whose disk fills up gives replicas to members with room, and its weight can be changed while it runs.")
 	CountedReceivers   = define(six, "PUBLISH in a script counts the receivers of a channel that is among its keys, arguments or literals.")
 	RepeatedMessages   = define(six, "A new leader sends the last messages of scripts and transactions again, and each node drops those that it has seen.")

@@ -53,7 +53,7 @@ func someMessages() []Message {
 		&Lag{Node: nodeID(1), Tablets: 3, Copies: 1, Tablet: 300, Bytes: 1 << 33, Rate: 1 << 20},
 		&NodeStatus{Version: "v", History: 300, Search: []byte("summary")},
 		&NodeStatus{Version: "v", Links: []Link{{Node: nodeID(1), RoundTrip: 150 * time.Millisecond, Rate: 5000}, {Node: nodeID(2), RoundTrip: time.Microsecond}}},
-		&NodeStatus{Version: "v", Disk: Disk{Size: 1 << 40, Free: 300, Stored: 2, Data: 1, Declines: true, Sync: time.Hour}, LeaveAwaits: []ident.NodeID{nodeID(1)}},
+		&NodeStatus{Version: "v", Scrub: Scrub{LaterRound, 300}, Disk: Disk{Size: 1 << 40, Free: 300, Stored: 2, Data: 1, Declines: true, Sync: time.Hour}, LeaveAwaits: []ident.NodeID{nodeID(1)}},
 		&KeysRequest{Ticket: 300, Shares: []byte("keys")},
 		&KeysReply{Ticket: 300, Shares: []byte("values")},
 		&IndexSurvey{Ticket: 300},

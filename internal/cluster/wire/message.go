@@ -223,7 +223,8 @@ type NodeStatus struct {
 
 	// Nodes of format 5 do not send these fields.
 
-	Disk Disk
+	Scrub Scrub
+	Disk  Disk
 	// LeaveAwaits lists some members without which the node cannot finish leaving.
 	LeaveAwaits []ident.NodeID
 }
@@ -448,6 +449,7 @@ func (m *NodeStatus) append(b []byte) []byte {
 	b = codec.AppendBlob(binary.AppendUvarint(codec.AppendBlob(b, m.Limits), m.History), m.Search)
 	b = binary.AppendUvarint(appendLinks(b, m.Links), m.DiskBound)
 	b = binary.AppendUvarint(b, m.Transactions.Unordered)
+	b = binary.AppendUvarint(binary.AppendUvarint(b, m.Scrub.Round), m.Scrub.Seconds)
 	b = binary.AppendUvarint(m.Disk.append(b), uint64(len(m.LeaveAwaits)))
 	for _, id := range m.LeaveAwaits {
 		b = append(b, id[:]...)
@@ -656,6 +658,7 @@ func decode(kind Kind, body []byte) (any, error) {
 		}
 		if len(r.Rest()) > 0 {
 			p.Transactions.Unordered = r.Uvarint()
+			p.Scrub = Scrub{r.Uvarint(), r.Uvarint()}
 			p.Disk = decodeDisk(&r)
 			for range r.Count(ident.Size) {
 				p.LeaveAwaits = append(p.LeaveAwaits, decodeNode(&r))

@@ -2,8 +2,10 @@ package tablet
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 
+	"github.com/quorddb/quord/internal/base/codec"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 )
 
@@ -12,6 +14,24 @@ import (
 type Cursor struct {
 	rangeIndex int    // the current range
 	lastKey    []byte // the last key read from it, or nil
+}
+
+// Append appends the number of the range (uvarint), and the last key with its length.
+func (c Cursor) Append(b []byte) []byte {
+	return codec.AppendBlob(binary.AppendUvarint(b, uint64(c.rangeIndex)), c.lastKey)
+}
+
+// DecodeCursor decodes the result of Append.
+func DecodeCursor(r *codec.Reader) Cursor {
+	return Cursor{rangeIndex: int(r.Uvarint32()), lastKey: append([]byte(nil), r.Blob()...)}
+}
+
+// within returns the cursor, or the beginning of its range if that no longer has its key, as after a split.
+func (c Cursor) within(ranges [][2][]byte) Cursor {
+	if i := c.rangeIndex; i < len(ranges) && (bytes.Compare(c.lastKey, ranges[i][0]) < 0 || bytes.Compare(c.lastKey, ranges[i][1]) >= 0) {
+		c.lastKey = nil
+	}
+	return c
 }
 
 // scanner is kv.Reader.Scan, or a method like it.

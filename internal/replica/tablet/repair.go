@@ -203,7 +203,7 @@ func (g *Group) Scrubber() Scrubber {
 // reports that all data has been read that kv.Store.ScanOld shows. The caller must pass a damage error to NoteCorruption. Scrub also notes large
 // collections in Config.Long.
 func (s Scrubber) Scrub(from Cursor, size int) (next Cursor, done bool, err error) {
-	next, done, err = from.read(s.store.ScanOld, s.ranges, size, func(k, v []byte) bool {
+	next, done, err = from.within(s.ranges).read(s.store.ScanOld, s.ranges, size, func(k, v []byte) bool {
 		if s.long != nil {
 			s.long.Collections.NoteStored(k, v)
 		}
