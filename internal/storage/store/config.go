@@ -158,6 +158,6 @@ func (c *Config) pebbleOptions(s *Store) *pebble.Options {
 	// Keep Snappy, Pebble's default. MinLZ saves little, and without cgo, zstd opens a decoder for each block.
 	o.Levels[0].BlockSize = 4 << 10
 	o.Levels[0].IndexBlockSize = 256 << 10
-	o.Levels[0].FilterPolicy = bloom.FilterPolicy(10) // most keys are in the last level, so it needs a filter too
+	o.Levels[0].FilterPolicy = bloom.FilterPolicy(tableFilterBits) // most keys are in the last level, so it needs a filter too
 	return o
 }

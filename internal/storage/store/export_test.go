@@ -75,7 +75,7 @@ func (s *Store) JournalBytes() uint64 { return s.journal.Stats().Live }
 
 // GetFiltered reads a key from Pebble as Get does while most keys are absent.
 func (s *Store) GetFiltered(key []byte) ([]byte, error) {
-	value, _, err := getFiltered(s.db, key, math.MaxInt, wantValue)
+	value, _, err := s.lookup.getFiltered(s.db, key, math.MaxInt, wantValue)
 	return value, err
 }
 

@@ -169,7 +169,7 @@ func (f *fetch) load(key []byte, want need) (value []byte, length int, err error
 		value, length, err = s.getFlushed(key, byFetch, want)
 	default:
 		watch := s.watchLookup()
-		value, _, err = getFiltered(f.snapshot.snap, key, s.longestFetched(), wantValue)
+		value, _, err = s.lookup.getFiltered(f.snapshot.snap, key, s.longestFetched(), wantValue)
 		_, waited := watch.end()
 		s.coldSnapshots.note(waited)
 	}

@@ -22,6 +22,8 @@ type lookup struct {
 	// took is the average time of the latest lookups, likewise.
 	took atomic.Int64
 	cold coldness
+	// filtersOutgrown is set while the filters do not fit into the cache (table_filters.go).
+	filtersOutgrown atomic.Bool
 }
 
 // slowLookup is the average time above which lookups wait for the disk, and not only for the system's cache.
@@ -39,13 +41,13 @@ func (l *lookup) note(took time.Duration) {
 const maxAbsent = 32
 
 // filters reports whether the next lookup uses the filters of the last level.
-func (l *lookup) filters() bool { return l.absent.Load() >= maxAbsent/2 }
+func (l *lookup) filters() bool { return l.absent.Load() >= maxAbsent/2 && !l.filtersOutgrown.Load() }
 
 // get returns the value of a key, or only its length like GetOrLength. If the value is longer than longest, it returns kv.ErrFetchFull
 // without reading the blob file.
 func (l *lookup) get(db *pebble.DB, key []byte, longest int, want need) (value []byte, length int, err error) {
 	if l.filters() || longest < math.MaxInt || want == wantLength && l.cold.is() {
-		value, length, err = getFiltered(db, key, longest, want)
+		value, length, err = l.getFiltered(db, key, longest, want)
 	} else {
 		value, err = get(db, key)
 	}
@@ -60,8 +62,8 @@ func (l *lookup) get(db *pebble.DB, key []byte, longest int, want need) (value [
 }
 
 // getFiltered is like lookup.get. It is faster than get if the key does not exist.
-func getFiltered(db pebble.Reader, key []byte, longest int, want need) (value []byte, length int, err error) {
-	it, err := db.NewIter(&pebble.IterOptions{UseL6Filters: true})
+func (l *lookup) getFiltered(db pebble.Reader, key []byte, longest int, want need) (value []byte, length int, err error) {
+	it, err := db.NewIter(&pebble.IterOptions{UseL6Filters: !l.filtersOutgrown.Load()})
 	if err != nil {
 		return nil, 0, readError("get", err)
 	}

@@ -54,7 +54,7 @@ func TestBothLookupsFindTheSame(t *testing.T) {
 			k := fmt.Appendf(nil, "key%03d", i)
 			want, wantErr := model.Get(k)
 			plain, plainErr := get(s.db, k)
-			filtered, _, filteredErr := getFiltered(s.db, k, math.MaxInt, wantValue)
+			filtered, _, filteredErr := s.lookup.getFiltered(s.db, k, math.MaxInt, wantValue)
 			adaptive, adaptiveErr := s.Get(k)
 			if string(plain) != string(want) || string(filtered) != string(want) || string(adaptive) != string(want) ||
 				!errors.Is(plainErr, wantErr) || !errors.Is(filteredErr, wantErr) || !errors.Is(adaptiveErr, wantErr) {

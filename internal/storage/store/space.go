@@ -79,6 +79,9 @@ func (s *Store) Reclaim(ctx context.Context, data int64) error {
 	if err := s.Err(); err != nil {
 		return err
 	}
+	if err := s.weighTableFilters(); err != nil {
+		return err
+	}
 	p, written := &s.space, s.journal.Stats().Written
 	quiet := written-p.written <= quietBytes
 	p.written = written
