@@ -43,7 +43,7 @@ func TestDividedTransactionsAnswerAsOneTablet(t *testing.T) {
 				var tx eval.Transaction
 				for size := 1 + one.rng.IntN(20); len(tx.Commands) < size; {
 					c := request.NewCommand(commands.Next()...)
-					if c.Database = uint8(one.rng.IntN(8) / 7); txn.Divisible([]request.Command{c}) {
+					if c.Database = uint8(one.rng.IntN(8) / 7); txn.Divisible([]request.Command{c}) && c.Spec.Flags&eval.UsesTime == 0 {
 						tx.Commands = append(tx.Commands, c)
 					}
 				}
@@ -211,5 +211,64 @@ func TestTheTimeOfADividedTransaction(t *testing.T) {
 	w.want("the TTL", w.plain(n, "TTL", far[0]), ":100\r\n")
 	if w.coordinatorStats().Refused == 0 {
 		t.Errorf("%+v, want a refusal for the time", w.coordinatorStats())
+	}
+}
+
+// A key has one time within a batch, although its share is evaluated later than the batch has begun.
+func TestTheTimeOfAKeyNeverRunsBack(t *testing.T) {
+	w := newRing(t, 25, 3)
+	n := w.Leader(0)
+	for _, m := range w.nodes {
+		m.SlowDisk(10 * time.Millisecond)
+	}
+	for _, c := range []struct{ command, want string }{{"PEXPIRE a 1001 GT", ":1\r\n"}, {"PTTL a", ":1000\r\n"}} {
+		w.coordinated(n, "MSET", "a", "0", "b", "0") // the next batch waits for its Finish
+		call := n.Coordinate(line("SET", "a", "1", "PX", "1000"), multi(nil, c.command, "SET b 1"))
+		w.reply(call)
+		exec, _ := call.ReplyTo(1)
+		w.want(c.command, elementsOf(t, exec)[0], c.want)
+	}
+}
+
+// The coordinator restarts with a merged request, whose first client needs a dead tablet. The other client must not fail with it.
+func TestAMergedRequestIsPartedAfterAnUnansweredAttempt(t *testing.T) {
+	w := newCluster(t, sim.Config{Seed: 26, Replicas: 1}, 3)
+	leader, keys := w.Leader(0), map[*sim.Machine][]string{}
+	for tab := range slots.Tablets() {
+		keys[w.Leader(tab)] = append(keys[w.Leader(tab)], key(tab))
+	}
+	others := slices.DeleteFunc(slices.Clone(w.nodes), func(m *sim.Machine) bool { return m == leader })
+	via, dead := others[0], others[1]
+	dead.Kill()
+	a, b := keys[via][0], keys[via][1]
+	calls := via.SubmitTogether(forCoordinator(multi(nil, "INCR "+a, "INCR "+keys[dead][0])), forCoordinator(multi(nil, "INCR "+a, "INCR "+b)))
+	w.run(20 * time.Millisecond)
+	leader.Kill()
+	leader.Start()
+	w.want("the transaction on healthy tablets", w.reply(calls[1]), "*2\r\n:1\r\n:1\r\n")
+	if got := w.reply(calls[0]); !strings.HasPrefix(got, "-TRYAGAIN") {
+		t.Errorf("the transaction on the dead tablet: %q, want TRYAGAIN", got)
+	}
+	dead.Start()
+}
+
+// Plain writes still share their entries beside one client's MSETs.
+func TestPlainWritesBesideTransactions(t *testing.T) {
+	const rounds, clients = 20, 50
+	w := newRing(t, 27, 3)
+	n, k := w.Leader(tabletSlots), key(tabletSlots)
+	before := n.Core().Replica(tabletSlots).Applied()
+	for range rounds {
+		mset := n.Coordinate(line("MSET", k, "1", key(0), "1"))
+		w.until(time.Second, "the locks", func() bool { return n.Core().Replica(tabletSlots).Locks() != nil })
+		var sets []*request.Request
+		for i := range clients {
+			sets = append(sets, &request.Request{Tablet: tabletSlots, TabletEnd: 2 * tabletSlots, Write: true, Commands: []request.Command{line("SET", fmt.Sprint("{", k, "}", i), "1")}})
+		}
+		w.answered(time.Second, append(n.SubmitTogether(sets...), mset)...)
+		w.run(20 * time.Millisecond)
+	}
+	if entries := n.Core().Replica(tabletSlots).Applied() - before; entries > 3*rounds {
+		t.Errorf("%d rounds took %d entries, want a Prepare, a Finish and one for the SETs in each", rounds, entries)
 	}
 }

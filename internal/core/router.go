@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/placement"
@@ -24,8 +25,18 @@ func (v routerView) Replica(t uint32) router.Replica {
 		return router.Replica{}
 	}
 	leader, _ := g.Leader()
-	return router.Replica{Leading: g.Leading(), Leader: leader, Descriptor: g.Descriptor(), Locks: g.Locks()}
+	return router.Replica{Leading: g.Leading(), Leader: leader, Descriptor: g.Descriptor()}
 }
+
+func (v routerView) Held(t uint32) router.KeyFilter {
+	g := v.core.tablet(t).group
+	if g == nil || !g.Initialized() {
+		return nil
+	}
+	return v.core.txn.participant.Held(g)
+}
+
+func (v routerView) Format() format.Number { return v.core.Format() }
 
 func (v routerView) MustYield(t uint32, commands []request.Command) bool {
 	return v.core.waits.MustYield(t, commands)

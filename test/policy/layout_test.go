@@ -153,7 +153,7 @@ var layout = map[string]struct {
 	"internal/serving/readiness":    {pure, "ident kv outage placement registry serving survey surveys tablet"},
 	"internal/serving/sessiontoken": {pure, "codec ident slot"},
 	"internal/serving/pipeline":     {pure, "command eval request resp script slot txn"},
-	"internal/serving/router":       {pure, "eval ident links request slot statemachine tablet txn wire"},
+	"internal/serving/router":       {pure, "command eval format ident links request slot statemachine tablet txn wire"},
 	"internal/serving/participant":  {pure, "format hint kv request serving statemachine tablet txn"},
 	"internal/serving/coordinator":  {pure, "acks backlog codec collection command eval format ident links notices participant pubsub record request resp script serving slot statemachine tablet txn watch"},
 	"internal/serving/witness":      {pure, "ident request resp serving wire"},

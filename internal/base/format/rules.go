@@ -13,7 +13,6 @@ var (
 	FullDisks          = define(six, "A member whose disk fills up gives replicas to members with room, and its weight can be changed while it runs.")
 	CountedReceivers   = define(six, "PUBLISH in a script counts the receivers of a channel that is among its keys, arguments or literals.")
 	RepeatedMessages   = define(six, "A new leader sends the last messages of scripts and transactions again, and each node drops those that it has seen.")
-	WaitingConsumers   = define(six, "XINFO CONSUMERS shows a consumer that waits in XREADGROUP as Redis does.")
 )
 
 // The rules of format 5.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"math"
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/role"
@@ -43,8 +42,6 @@ type Draft struct {
 	writers map[string]uint64
 	// irregular is set once a command was refused or cut short, or has had effects. Within a transaction, that would concern all of it.
 	irregular bool
-	// firstDue is the earliest expiry in the records that were put.
-	firstDue int64
 	// askedTime is set if the latest command has asked for its time.
 	askedTime bool
 }
@@ -116,7 +113,7 @@ const (
 
 // NewDraft returns a Draft without changes.
 func NewDraft(cfg DraftConfig) *Draft {
-	d := &Draft{cfg: cfg, data: NewData(slot.All).WithLayout(cfg.Layout), firstDue: math.MaxInt64}
+	d := &Draft{cfg: cfg, data: NewData(slot.All).WithLayout(cfg.Layout)}
 	d.store = draftStore{source: cfg.Source, layout: cfg.Layout, local: cfg.Store, records: map[string][]byte{}}
 	memory := memoryOf(cfg.Format, cfg.Memory)
 	d.tx = Tx{store: &d.store, maxCommand: min(cmp.Or(memory, MaxDraftBytes), maxCommandBytes)}
@@ -546,9 +543,6 @@ func (v *draftView) Version(key []byte) uint64 {
 
 // Put implements eval.View.
 func (v *draftView) Put(key []byte, r record.Record) {
-	if due := r.DueAt(); due != 0 {
-		v.draft.firstDue = min(v.draft.firstDue, due)
-	}
 	v.use(key)
 	v.leaveOther(key)
 	defer v.peek()()

@@ -29,11 +29,11 @@ func (a *Applier) EvaluateShare(r *ReadContext, s *txn.Share, commands []txn.Sha
 		Source: source, Store: noStore{}, Layout: data.layout, MaxWork: maxShareWork,
 		Format: s.Format, MaxValue: s.MaxValue, Memory: s.Memory, Notify: s.Notify, Cached: s.Cached, History: history.ID(s.History), Role: s.Role,
 	})
-	d.evaluateShare(s, commands, r.Time, &result)
+	fits := d.evaluateShare(s, commands, source, &result)
 	if err := source.view.err; err != nil {
 		return nil, result, fmt.Errorf("read for a transaction: %w", err)
 	}
-	if result.Unfit != 0 {
+	if !fits {
 		return nil, result, nil
 	}
 	changes, err := d.Changes()
@@ -50,39 +50,54 @@ func (a *Applier) EvaluateShare(r *ReadContext, s *txn.Share, commands []txn.Sha
 	return p, result, nil
 }
 
-// evaluateShare sets the Time of a result, and either Outputs or Unfit. now is the tablet's time.
-func (d *Draft) evaluateShare(s *txn.Share, commands []txn.Shared, now int64, result *txn.Result) {
-	twoTimes := s.Time != now && slices.ContainsFunc(commands, func(c txn.Shared) bool { return c.Origin.Spans })
-	outputs, work := make([]byte, 0, 16*len(commands)), 0
+// evaluateShare evaluates commands over a source. It sets Time, Outputs and Unfit of the result, and reports whether all commands fit.
+func (d *Draft) evaluateShare(s *txn.Share, commands []txn.Shared, source *tabletSource, result *txn.Result) bool {
+	spanning := spanningKeys(commands)
+	outputs, work, halfFull := make([]byte, 0, 16*len(commands)), 0, false
 	for i := range commands {
 		c, events, recorded := &commands[i], len(d.Events()), d.context.history.Size()
-		at := Circumstances{Time: now, Seed: s.Seed + uint64(i), Writer: c.Origin.Writer}
-		if c.Origin.Spans {
+		at := Circumstances{Time: source.view.now, Seed: s.Seed + uint64(i), Writer: c.Origin.Writer}
+		common := c.Origin.Spans || spanning[c.Hash]
+		if common {
 			at.Time = s.Time
 		}
 		var out txn.Output
 		out.Reply, _ = d.Evaluate(&c.Command, at) // the source never guesses
-		if c.Origin.Spans && d.askedTime {
-			result.Time = now
+		if common && d.askedTime {
+			result.Time = source.view.now
 		}
 		lost := false
 		if d.context.history != nil {
 			out.History, lost = d.context.history.Commands()
 		}
-		// With two times, one command might see a key expired, and the next one alive again.
-		mayReturn := twoTimes && d.firstDue <= max(s.Time, now)
-		if d.irregular || d.Err() != nil || lost || mayReturn || len(out.Reply) > s.MaxBytes {
-			result.Unfit = uint32(i + 1)
-			return
-		}
 		out.History, out.Events = out.History[recorded:], d.Events()[events:]
-		outputs, work = out.Append(outputs), work+d.Work()
-		if max(len(outputs), d.Bytes()) > s.MaxBytes || work > maxShareWork {
+		bytes := max(len(outputs)+len(out.Reply)+len(out.History), d.Bytes(), source.view.read)
+		work += d.Work()
+		if full := bytes > s.MaxBytes || work > maxShareWork; full && halfFull {
+			return false // no single command is the reason
+		} else if full || d.irregular || d.Err() != nil || lost {
 			result.Unfit = uint32(i + 1)
-			return
+			return false
 		}
+		outputs, halfFull = out.Append(outputs), bytes > s.MaxBytes/2 || work > maxShareWork/2
 	}
 	result.Outputs = outputs
+	return true
+}
+
+// spanningKeys returns the hashes of the keys of the commands that span tablets, or nil if there are no other commands. All commands on
+// these keys get the time of the batch. Otherwise the time of a key could run back.
+func spanningKeys(commands []txn.Shared) map[uint32]bool {
+	if !slices.ContainsFunc(commands, func(c txn.Shared) bool { return !c.Origin.Spans }) {
+		return nil
+	}
+	keys := map[uint32]bool{}
+	for i := range commands {
+		if commands[i].Origin.Spans {
+			keys[commands[i].Hash] = true
+		}
+	}
+	return keys
 }
 
 // errBeyondTablet ends a command in a share that needs more than its own key.

@@ -1,6 +1,9 @@
 package txn
 
 import (
+	"bytes"
+	"slices"
+
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 )
@@ -23,7 +26,7 @@ func divisible(c *request.Command) bool {
 		return false
 	case s.Flags&eval.Nested != 0:
 		t, _ := c.Transaction() // a damaged one is empty
-		return len(t.Watched) == 0 && Divisible(t.Commands)
+		return len(t.Watched) == 0 && Divisible(t.Commands) && !readsTimeOfSeveralKeys(c, t)
 	case s.Eval == nil || s.Route != eval.ToData || s.Flags&(eval.Internal|eval.Admin|eval.NeedsReplica|eval.PubSub) != 0:
 		return false
 	case s.Derived || s.IsScript() || s.Target != nil || s.Destination != nil:
@@ -31,4 +34,17 @@ func divisible(c *request.Command) bool {
 	}
 	first, last, _ := s.KeyRange(c.Args)
 	return first == last || s.Split != eval.None
+}
+
+// readsTimeOfSeveralKeys reports whether a transaction has several keys and a read such as PTTL. It might be evaluated at Share.Time, which
+// may lie before the write that has set the TTL.
+func readsTimeOfSeveralKeys(exec *request.Command, t *eval.Transaction) bool {
+	if !slices.ContainsFunc(t.Commands, func(c request.Command) bool { return c.Spec.Flags&eval.UsesTime != 0 }) {
+		return false
+	}
+	first := &t.Commands[0]
+	at, _, _ := first.Spec.KeyRange(first.Args)
+	return !exec.EachKey(func(database uint8, key []byte) bool {
+		return database == first.Database && bytes.Equal(key, first.Args[at])
+	})
 }

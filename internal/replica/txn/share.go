@@ -51,7 +51,7 @@ func decodeShare(r *codec.Reader) *Share {
 // Origin describes the command of a client to which a command in a Share belongs.
 type Origin struct {
 	RESP3 bool
-	// Spans is set if it has keys in several tablets. It is then evaluated at Share.Time, and otherwise at the time of its tablet.
+	// Spans is set if it has keys in several tablets. The commands on these keys are evaluated at Share.Time, and others at the time of their tablet.
 	Spans bool
 	// Writer is the value for Change.Writer.
 	Writer uint64
@@ -61,6 +61,8 @@ type Origin struct {
 type Shared struct {
 	Command request.Command
 	Origin  Origin
+	// Hash is that of its key.
+	Hash uint32
 }
 
 // The first byte of an encoded Shared has these bits beside the database.
@@ -79,7 +81,7 @@ func AppendShared(dst []byte, o Origin, database uint8, name []byte, args [][]by
 // Decode returns the commands of the share, which alias it.
 func (s *Share) Decode() (list []Shared, err error) {
 	r := codec.NewReader(s.Commands)
-	expected := min(len(s.Commands)/32, MaxShared/8)
+	expected := min(len(s.Commands)/32, MaxKeys/8)
 	list = make([]Shared, 0, expected)
 	for args := make([][]byte, 0, 3*expected); len(r.Rest()) > 0; {
 		head, writer, first := below(&r, 2*sharedSpans), r.Uvarint(), len(args)
@@ -91,16 +93,17 @@ func (s *Share) Decode() (list []Shared, err error) {
 		}
 		c := request.NewCommand(args[first:len(args):len(args)]...)
 		c.Database, c.RESP3 = uint8(head%record.Databases), head&sharedRESP3 != 0
-		if !divisible(&c) {
+		if !divisible(&c) || c.Spec.Flags&eval.Nested != 0 {
 			return nil, ErrDamaged
 		}
-		list = append(list, Shared{c, Origin{c.RESP3, head&sharedSpans != 0, writer}})
+		key, _, _ := c.Spec.KeyRange(c.Args)
+		list = append(list, Shared{c, Origin{c.RESP3, head&sharedSpans != 0, writer}, Hash(c.Database, c.Args[key])})
 	}
 	return list, nil
 }
 
-// MaxShared bounds the commands of a Share, so that it never locks its whole tablet.
-const MaxShared = maxLockedKeys
+// MaxShared bounds the commands of a Share, and MaxKeys the different keys that a batch can lock without locking their whole tablet.
+const MaxShared, MaxKeys = 4096, maxLockedKeys
 
 // Result is the reply to a Fetch with a Share.
 type Result struct {

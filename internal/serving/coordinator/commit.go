@@ -3,6 +3,7 @@ package coordinator
 import (
 	"slices"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/backlog"
 	"github.com/quorddb/quord/internal/replica/statemachine"
@@ -42,7 +43,8 @@ func (b *batch) decide() {
 }
 
 // sortRequests keeps the requests with a reply. Those that were not evaluated return to the queue. The others need a key that is not
-// available now.
+// available now. If such a request may hold the commands of several clients, the commit records that it is not executed. Then its node can
+// safely part it.
 func (b *batch) sortRequests() {
 	var kept, refused []*pending
 	n := 0
@@ -51,7 +53,7 @@ func (b *batch) sortRequests() {
 		switch {
 		case i > 0 && b.items[i-1].request == it.request:
 			continue
-		case it.reply == nil:
+		case it.reply == nil && (len(it.request.commands) == 1 || !b.c.group.Format().Has(format.DividedBatches)):
 			refused = append(refused, it.request)
 		default:
 			kept = append(kept, it.request)
@@ -228,7 +230,10 @@ func (b *batch) decided(k *call) {
 		return
 	}
 	b.phase, b.proposeAt = publishing, 0
-	c.retry, c.silence.patience, c.committedAt = retry{}, 0, c.node.Now
+	c.retry, c.committedAt = retry{}, c.node.Now
+	if b.shares != nil || b.executed() > 0 {
+		c.silence.patience = 0
+	}
 	finished := make([]func(*call), len(b.asked))
 	for i, p := range b.asked {
 		changed := c.cache.apply(&p.changes, b.data)

@@ -67,9 +67,7 @@ type Coordinator struct {
 	cache       cache
 	layout      uint64 // version of the layout of the cache
 	committedAt time.Duration
-	// refused is set if the latest divided batch was refused. No batch is divided before centralUntil.
-	refused      bool
-	centralUntil time.Duration
+	dividing    dividing
 
 	ended   []*call // not yet handled
 	work    bool

@@ -1,6 +1,8 @@
 package coordinator
 
 import (
+	"cmp"
+
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -15,6 +17,8 @@ const (
 	// A batch takes the waiting requests up to maxCommands commands, or maxBatchBytes of them.
 	maxCommands   = 4096
 	maxBatchBytes = 8 << 20
+	// maxDividedBytes is the same for a divided batch, and bounds each of its requests. So its changes mostly fit into one Prepare.
+	maxDividedBytes = 3 << 19
 	// scriptCommands is what a command counts that may use keys which it does not name.
 	scriptCommands = 16
 	// Up to fewCommands divisible commands join a central batch, which costs less than a batch of their own.
@@ -24,7 +28,7 @@ const (
 // mayDivide reports whether the tablets can evaluate commands now. Otherwise they would refuse, or might not answer.
 func (c *Coordinator) mayDivide(cfg *statemachine.DraftConfig) bool {
 	l := cfg.Layout
-	return c.group.Format().Has(format.DividedBatches) && c.node.Now >= c.centralUntil && len(c.silence.tablets) == 0 &&
+	return c.group.Format().Has(format.DividedBatches) && c.node.Now >= c.dividing.pausedUntil && len(c.silence.tablets) == 0 &&
 		(l == nil || !l.Changing && !l.Moving) && !cfg.Role.IsStandby() && c.host.Room(0) == request.Accepted
 }
 
@@ -35,7 +39,7 @@ func (c *Coordinator) chooseKind(cfg *statemachine.DraftConfig) (divided, mixed 
 	}
 	divisible, others := 0, 0
 	for _, p := range c.queue {
-		if p.divisible = p.divisible && p.problem == "" && !meetsLimit(cfg, p.commands); p.divisible {
+		if p.divisible = p.divisible && p.problem == "" && p.bytes <= maxDividedBytes && !meetsLimit(cfg, p.commands); p.divisible {
 			divisible += len(p.commands)
 		} else {
 			others++
@@ -62,13 +66,20 @@ func meetsLimit(cfg *statemachine.DraftConfig, commands []request.Command) bool 
 func (b *batch) take(cfg *statemachine.DraftConfig) (divided bool) {
 	c := b.c
 	divided, mixed := c.chooseKind(cfg)
-	room := room{slots: c.node.Slots(), keys: make([]int32, c.node.Slots().Len()), commands: maxCommands}
+	slots, maxBytes := c.node.Slots(), maxBatchBytes
+	room := room{
+		slots: slots, commands: maxCommands, divided: divided,
+		tablets: make([]struct{ keys, named int32 }, slots.Len()), keys: make(map[uint32]struct{}, c.dividing.keys),
+	}
+	if divided {
+		room.commands, maxBytes = cmp.Or(c.dividing.commands, maxCommands), maxDividedBytes
+	}
 	if c.retry.alone {
 		room.commands = 1
 	}
 	var passed []*pending
 	commands := 0
-	for size, full := 0, false; len(c.queue) > 0 && size < maxBatchBytes && !full; {
+	for size, full := 0, false; len(c.queue) > 0 && size < maxBytes && !full; {
 		p := c.pop()
 		if !mixed && p.divisible != divided {
 			passed = append(passed, p)
@@ -90,7 +101,7 @@ func (b *batch) take(cfg *statemachine.DraftConfig) (divided bool) {
 	if len(passed) > 0 {
 		c.requeue(passed)
 	}
-	b.items = itemsOf(b.requests, commands)
+	b.items, c.dividing.keys = itemsOf(b.requests, commands), len(room.keys)
 	return divided
 }
 
@@ -109,27 +120,30 @@ func itemsOf(requests []*pending, n int) []item {
 // room tells when a batch is full: before it names so many keys of a tablet that it would lock all of it.
 type room struct {
 	slots    *slot.Map
-	keys     []int32 // named so far, by the positions of their tablets
-	commands int     // that still fit
+	commands int // that still fit
+	divided  bool
+	tablets  []struct{ keys, named int32 } // by their positions: the different keys, and how often they are named
+	keys     map[uint32]struct{}           // by txn.Hash
 }
 
 // takes returns how many of the first commands fit. If these are not all, the room must not be used again.
 func (r *room) takes(commands []request.Command) int {
-	count := func(database uint8, key []byte) bool {
-		at, _ := r.slots.Index(r.slots.TabletOf(database, key))
-		r.keys[at]++
-		return r.keys[at] <= txn.MaxShared
-	}
 	for i := range commands {
 		c := &commands[i]
-		if c.UsesOtherKeys() { // the scripts of a job queue name the same keys again and again
-			r.commands -= scriptCommands
-		} else if r.commands--; !c.EachKey(count) {
-			return i
+		if r.commands--; !r.divided && c.UsesOtherKeys() {
+			r.commands -= scriptCommands - 1
 		}
-		if r.commands < 0 {
+		if r.commands < 0 || !c.EachKey(r.takesKey) {
 			return i
 		}
 	}
 	return len(commands)
+}
+
+func (r *room) takesKey(database uint8, key []byte) bool {
+	at, _ := r.slots.Index(r.slots.TabletOf(database, key))
+	t, before := &r.tablets[at], len(r.keys)
+	r.keys[txn.Hash(database, key)] = struct{}{}
+	t.keys, t.named = t.keys+int32(len(r.keys)-before), t.named+1
+	return t.keys <= txn.MaxKeys && (t.named <= txn.MaxShared || !r.divided)
 }

@@ -18,6 +18,15 @@ const (
 	maxSkew = 100
 )
 
+// dividing is what the coordinator has learned from earlier batches.
+type dividing struct {
+	refused     bool          // the latest divided batch was refused
+	pausedUntil time.Duration // no batch is divided before
+	// commands bounds a divided batch, unless it is 0. A refusal halves it, and then it grows slowly.
+	commands int
+	keys     int // of the latest batch of any kind
+}
+
 // shares takes a divided batch up to its commit.
 type shares struct {
 	division
@@ -36,7 +45,6 @@ func (b *batch) sendShares(cfg *statemachine.DraftConfig) {
 	b.phase, b.asked, b.shares = preparing, b.data.parts, s
 	common := txn.Share{
 		Format: cfg.Format, MaxValue: cfg.MaxValue, Memory: cfg.Memory, Notify: cfg.Notify, Cached: cfg.Cached, Role: cfg.Role, Time: b.data.time,
-		MaxBytes: min(maxPart, b.maxChanges()/len(b.asked)), // together they take no more memory than a central batch
 	}
 	if cfg.History != 0 && s.writes {
 		s.carrier = slices.MaxFunc(b.asked, func(p, q *part) int { return p.share.count - q.share.count })
@@ -47,6 +55,7 @@ func (b *batch) sendShares(cfg *statemachine.DraftConfig) {
 	for i, p := range b.asked {
 		own := common
 		own.Seed, own.Mark, own.Commands = b.seed+uint64(i*txn.MaxShared), p.changes.History, p.share.commands
+		own.MaxBytes = min(b.maxChanges()/len(b.asked)+2*p.share.bytes, maxPart) // together about the memory of a central batch
 		p.prepared = true
 		k := b.await(b.request(p, &txn.Fetch{Batch: b.id, Reserve: txn.Keys, Share: &own}), bytes, func(k *call) { s.learn(p, k) })
 		k.limit += b.c.silence.limit(b.c.node.Links, 0) // the call is a fetch and a Prepare
@@ -109,15 +118,19 @@ func (s *shares) requestOf(p *part, n int) *pending {
 }
 
 // giveUp aborts the batch after a refusal. The request that has caused it, if one is known, goes into a central batch.
+// Otherwise the batch may have been too large.
 func (s *shares) giveUp(cause *pending) {
 	c := s.batch.c
+	d := &c.dividing
 	if cause != nil {
 		cause.divisible = false
+	} else {
+		d.commands = max(len(s.batch.items)/2, fewCommands)
 	}
-	if c.refused {
-		c.centralUntil = c.node.Now + centralFor
+	if d.refused {
+		d.pausedUntil = c.node.Now + centralFor
 	}
-	c.refused = true
+	d.refused = true
 	c.stats.Refused++
 	s.batch.abort()
 }
@@ -137,7 +150,8 @@ func (s *shares) joinAll() {
 		}
 		it.reply = slices.Clip(replies[start:])
 	}
-	b.events, b.c.refused = s.events, false
+	d := &b.c.dividing
+	b.events, d.refused, d.commands = s.events, false, min(d.commands+d.commands/16, maxCommands)
 	if s.carrier == nil {
 		b.prepared()
 		return

@@ -36,10 +36,7 @@ func (t *tabletState) reserve(f *fetch, until time.Duration) {
 		r.keys[txn.Hash(k.Database, []byte(k.Name))] = struct{}{}
 	}
 	for i := range f.commands {
-		f.commands[i].Command.EachKey(func(database uint8, key []byte) bool {
-			r.keys[txn.Hash(database, key)] = struct{}{}
-			return true
-		})
+		r.keys[f.commands[i].Hash] = struct{}{}
 	}
 	t.group.Reserve(r.kind)
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // A fetch with a share waits and reserves like any other. Then the leader evaluates its commands and proposes their Prepare in one step,
-// so no other entry comes between the two.
+// so no entry with a later time comes between the two. As always, the Prepare validates what was read.
 //
 // The replies must come from the evaluation whose changes the tablet has stored, and a second evaluation may give other ones. So a fetch
 // stays first in its queue until its Prepare has ended. A repeated one then finds the locks of its batch, also at the next leader, and is
@@ -29,7 +29,7 @@ func (p *Participant) prepare(t *tabletState, f *fetch, late bool) bool {
 	var m *txn.Prepare
 	var err error
 	result := txn.Result{Finished: g.Finished()}
-	if !late && p.host.Room(g.Tablet()) == request.Accepted { // the coordinator knows which commands need room
+	if !late && p.host.Room(g.Tablet()) == request.Accepted { // without room, a central batch decides which commands fail
 		m, result, err = g.EvaluateShare(p.node.Now, f.Share, f.commands)
 	}
 	if err != nil {

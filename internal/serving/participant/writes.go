@@ -20,6 +20,20 @@ func (p *Participant) Concerns(g *tablet.Group) bool {
 	return len(p.tablets) > 0 && p.byID[g.Tablet()] != nil
 }
 
+// Held returns a function that tells the keys for which writes to g would wait, as far as this node knows. It returns nil if there are none.
+func (p *Participant) Held(g *tablet.Group) func(database uint8, key []byte) bool {
+	locks := g.Locks()
+	if t := p.byID[g.Tablet()]; t != nil && t.reservation.kind != txn.Release {
+		return func(database uint8, key []byte) bool {
+			return t.reservation.has(database, key) || locks.Has(database, key)
+		}
+	}
+	if locks == nil {
+		return nil
+	}
+	return locks.Has
+}
+
 // Admit decides about a write to a tablet that g leads. If taken is false, the write can be proposed now. Otherwise o is the outcome for the
 // caller: after request.Accepted, the write waits, and its waiter receives the outcome.
 func (p *Participant) Admit(g *tablet.Group, r *tablet.Request) (o request.Outcome, taken bool) {

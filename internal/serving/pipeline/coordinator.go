@@ -112,7 +112,7 @@ func (p *Plan) gather() (found bool) {
 		}
 		i = last
 		if needed || waits > maxWaits {
-			found = p.coordinate(first, last) || found
+			found = p.coordinate(first, last, !needed) || found
 		}
 	}
 	return found
@@ -133,8 +133,8 @@ func AlwaysWritable(slots *slot.Map, cmd *request.Command) bool {
 }
 
 // coordinate marks the commands from first to last for the coordinator, and reports whether that is new for any of them. It adds
-// the neighbours that would otherwise remain as a wave before or after them.
-func (p *Plan) coordinate(first, last int) (changed bool) {
+// the neighbours that would otherwise remain as a wave before or after them. forOrder is set if no command needs the coordinator by itself.
+func (p *Plan) coordinate(first, last int, forOrder bool) (changed bool) {
 	together := func(i int) bool { return p.calls[i].run != nil && p.calls[i].run == p.calls[i+1].run }
 	if first > 0 && !p.calls[first].coordinated {
 		for first--; first > 0 && together(first-1); {
@@ -144,10 +144,10 @@ func (p *Plan) coordinate(first, last int) (changed bool) {
 	for last+1 < len(p.calls) && together(last) {
 		last++
 	}
-	for first > 0 && p.ridesAlong(&p.calls[first-1]) {
+	for forOrder && first > 0 && p.ridesAlong(&p.calls[first-1]) {
 		first--
 	}
-	for last+1 < len(p.calls) && p.ridesAlong(&p.calls[last+1]) {
+	for forOrder && last+1 < len(p.calls) && p.ridesAlong(&p.calls[last+1]) {
 		last++
 	}
 	for i := first; i <= last; i++ {

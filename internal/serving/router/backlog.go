@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/request"
 )
 
@@ -53,7 +54,8 @@ func (r *Router) EnqueueSince(req *request.Request, since time.Duration) {
 		return
 	}
 	t, size := r.routes[req.Tablet], encodedSize(req.Commands)
-	t.backlog.writes = append(t.backlog.writes, queuedWrite{req: req, since: since, spent: r.now - since, size: size, alone: !mergeable(req, size) || r.delays(req)})
+	alone := !mergeable(req, size) || r.delays(req) || req.Coordinated && !r.tablets.Format().Has(format.DividedBatches) // see notExecuted
+	t.backlog.writes = append(t.backlog.writes, queuedWrite{req: req, since: since, spent: r.now - since, size: size, alone: alone})
 	r.noteQueued(t)
 }
 
@@ -93,7 +95,7 @@ func (r *Router) admit(t *route) {
 	b := &t.backlog
 	b.writes, b.returned = slices.Insert(b.writes, 0, b.returned...), nil
 	taken, apart := 0, r.now < b.apartUntil
-	locks := r.tablets.Replica(t.tablet).Locks
+	held := r.tablets.Held(t.tablet)
 	for taken < len(b.writes) && t.admits() {
 		group := b.writes[taken:]
 		if apart {
@@ -103,7 +105,7 @@ func (r *Router) admit(t *route) {
 		}
 		taken += len(group)
 		r.queued -= len(group)
-		for writes := range part(group, locks) {
+		for writes := range part(group, held) {
 			r.beginWrites(t, writes)
 		}
 	}

@@ -1,6 +1,7 @@
 package router
 
 import (
+	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/txn"
 )
@@ -15,10 +16,23 @@ const (
 // renumber gives a new number to a request that the coordinator has refused, if no attempt was executed. It may wait for a silent tablet
 // until its deadline, and with the lowest number it would soon keep all other writes to tablet 0 from beginning.
 func (q *pendingRequest) renumber() {
-	if s := &q.route.sequence; q.req.Coordinated && !q.maybeExecuted && q.number == s.low() {
+	if s := &q.route.sequence; q.req.Coordinated && !q.maybeExecuted && !q.aside && q.number == s.low() {
 		s.done(q.number)
 		q.takeNumber()
 	}
+}
+
+// notExecuted handles a result of the coordinator without any reply: it has committed that no attempt with this number is ever executed.
+// A mere refusal cannot say that about an attempt without an answer. So a merged request could not be parted, and a silent tablet with
+// the key of one client would fail all others.
+func (r *Router) notExecuted(q *pendingRequest) {
+	q.leave()
+	q.aside, q.asideAt, q.maybeExecuted = true, r.now, false // the next attempt takes a new number
+	delete(r.pending, q.id)                                  // late responses concern the old one
+	r.nextID++
+	q.id = r.nextID
+	r.pending[q.id] = q
+	r.attemptFailed(q, wire.Refusal(q.id, request.TabletUnavailable))
 }
 
 // takeNumber gives a write the next number of its tablet, and with it its origin.

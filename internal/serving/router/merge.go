@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 )
@@ -99,7 +100,7 @@ var refusedMerge = &request.Failure{Outcome: request.Busy, Message: "the leader 
 func (m *merged) Ended(*request.Request) {
 	r, f, replies := m.router, m.Failure, m.Replies
 	apart := f == refusedMerge || f != nil && (f.Outcome == request.Invalid || f.Outcome == request.DiskFull || f.Outcome == request.OutOfMemory)
-	if apart {
+	if apart && !m.Coordinated {
 		m.route.backlog.apartUntil = r.now + apartFor
 	}
 	for _, p := range m.parts {
@@ -111,6 +112,8 @@ func (m *merged) Ended(*request.Request) {
 			p.req.Deadline = m.Deadline
 			p.req.End(nil, f)
 		case n == 0:
+			_, lacksScript := command.ParseMissing(m.Replies[len(m.Replies)-1])
+			p.alone = lacksScript && m.Coordinated // the others may lack it too, and each would end a batch
 			m.putBack(p)
 		default:
 			p.req.Deadline = m.Deadline

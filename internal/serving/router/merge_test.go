@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
@@ -127,8 +128,33 @@ func TestWritesStayApartWhileTheyMayWait(t *testing.T) {
 	}
 }
 
-func (n *node) lock(key string) {
-	n.replica.Locks = txn.NewLocks(&txn.Prepare{Checks: []txn.Check{{Key: txn.Key{Name: key}}}}, 1)
+func (n *node) lock(locked string) {
+	n.held = func(_ uint8, key []byte) bool { return string(key) == locked }
+}
+
+func (n *node) Held(uint32) KeyFilter { return n.held }
+func (n *node) Format() format.Number { return format.Newest }
+
+// A request that the coordinator has recorded as not executed needs a new number. A late copy of that result must not repeat it again.
+func TestARequestThatWasNotExecutedGetsANewNumber(t *testing.T) {
+	n, none := newFollower(t), string(txn.AppendPositions(nil, nil))
+	cl := n.enqueue(func(r *request.Request) { r.Coordinated, r.Layout = true, request.AnyLayout }, "a", "b")
+	next := func(now time.Duration) []*wire.Request {
+		n.At(now)
+		n.Tick()
+		sent, _ := n.admitted()
+		return sent
+	}
+	first := next(0)[0]
+	n.reply(first, none)
+	second := next(100 * time.Millisecond)[0]
+	n.reply(first, none)
+	if more := next(300 * time.Millisecond); second.Number == first.Number || len(more) > 0 {
+		t.Fatalf("the attempts have the numbers %d and %d, and %d more follow", first.Number, second.Number, len(more))
+	}
+	if n.reply(second, "A", "B", none); cl.replies() != "1: [A B]" {
+		t.Errorf("the replies are %s", cl.replies())
+	}
 }
 
 // Writes beside a transaction still share their entry. Those that wait for it keep the order of each key.

@@ -8,6 +8,9 @@ import (
 	"github.com/quorddb/quord/internal/replica/txn"
 )
 
+// KeyFilter reports whether a key belongs to some set.
+type KeyFilter func(database uint8, key []byte) bool
+
 // way says where a write goes, and what it waits for. Only writes with the same way share a request.
 type way uint8
 
@@ -21,11 +24,11 @@ const (
 	central
 )
 
-// part sorts writes by their ways, and yields those of each way. locks are those of the tablet, or nil. The writes to a tablet keep the
+// part sorts writes by their ways, and yields those of each way. held is the result of Tablets.Held. The writes to a tablet keep the
 // order of each key.
-func part(writes []queuedWrite, locks *txn.Locks) iter.Seq[[]queuedWrite] {
+func part(writes []queuedWrite, held KeyFilter) iter.Seq[[]queuedWrite] {
 	return func(yield func([]queuedWrite) bool) {
-		if len(writes) > 1 && chooseWays(writes, locks) {
+		if len(writes) > 1 && chooseWays(writes, held) {
 			slices.SortStableFunc(writes, func(a, b queuedWrite) int { return cmp.Compare(a.way, b.way) })
 		}
 		for rest := writes; len(rest) > 0; {
@@ -42,15 +45,15 @@ func part(writes []queuedWrite, locks *txn.Locks) iter.Seq[[]queuedWrite] {
 }
 
 // chooseWays sets the way of each write, and reports whether there are several.
-func chooseWays(writes []queuedWrite, locks *txn.Locks) (several bool) {
-	waiting := waitingKeys{locks: locks}
+func chooseWays(writes []queuedWrite, held KeyFilter) (several bool) {
+	waiting := waitingKeys{held: held}
 	for i := range writes {
 		switch w := &writes[i]; {
 		case w.req.Coordinated && txn.Divisible(w.req.Commands):
 			w.way = divided
 		case w.req.Coordinated:
 			w.way = central
-		case locks != nil && waiting.hasKeyOf(w):
+		case held != nil && waiting.hasKeyOf(w):
 			w.way = afterLocks
 			waiting.addKeysOf(w)
 		default:
@@ -61,15 +64,15 @@ func chooseWays(writes []queuedWrite, locks *txn.Locks) (several bool) {
 	return several
 }
 
-// waitingKeys holds the locked keys, and the other keys of the writes that wait for them.
+// waitingKeys holds the locked and reserved keys, and the other keys of the writes that wait for them.
 type waitingKeys struct {
-	locks  *txn.Locks
+	held   KeyFilter
 	others map[uint32]bool // by txn.Hash
 }
 
 func (k *waitingKeys) hasKeyOf(w *queuedWrite) bool {
 	free := func(database uint8, key []byte) bool {
-		return !k.locks.Has(database, key) && (k.others == nil || !k.others[txn.Hash(database, key)])
+		return !k.held(database, key) && (k.others == nil || !k.others[txn.Hash(database, key)])
 	}
 	for i := range w.req.Commands {
 		if !w.req.Commands[i].EachKey(free) {

@@ -257,7 +257,7 @@ func (r *Router) HandleResponse(from ident.NodeID, m *wire.Response) {
 // finishReplies ends a request with the replies in a response.
 func (r *Router) finishReplies(q *pendingRequest, m *wire.Response) {
 	replies, err := statemachine.DecodeReplies(m.Replies)
-	if n := len(replies); err != nil || n <= q.extraReplies() || n > len(q.req.Commands)+q.extraReplies() {
+	if n := len(replies); err != nil || n == 0 || n > len(q.req.Commands)+q.extraReplies() {
 		q.maybeExecuted = true
 		r.retryLater(q)
 		return
@@ -378,6 +378,10 @@ func uncertain(why string) *request.Failure {
 // finish ends a request, unless it has ended already.
 func (r *Router) finish(q *pendingRequest, replies [][]byte, f *request.Failure) {
 	if q.state == ended {
+		return
+	}
+	if f == nil && q.req.Coordinated && len(replies) == q.extraReplies() {
+		r.notExecuted(q)
 		return
 	}
 	q.state = ended

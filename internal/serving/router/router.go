@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/links"
@@ -31,6 +32,10 @@ type Members interface {
 type Tablets interface {
 	// Replica returns the state of this node's replica of a tablet.
 	Replica(tablet uint32) Replica
+	// Held tells the keys of a tablet whose writes would wait for a transaction across tablets. It is nil if this node knows none.
+	Held(tablet uint32) KeyFilter
+	// Format returns the format of the cluster.
+	Format() format.Number
 	// Read and Write pass a request to this node's replica. If they return request.Accepted, the waiter receives the outcome, possibly
 	// before they return. Otherwise the commands were not executed.
 	Read(t uint32, r tablet.Request) request.Outcome
@@ -67,8 +72,6 @@ type Replica struct {
 	Leading    bool
 	Leader     ident.NodeID // zero if the replica knows none
 	Descriptor *tablet.Descriptor
-	// Locks are the keys that a transaction across tablets has locked, or nil.
-	Locks *txn.Locks
 }
 
 // Config configures a router.

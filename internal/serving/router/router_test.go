@@ -19,6 +19,7 @@ var self, a, b, c = ident.NodeID{0xff}, ident.NodeID{1}, ident.NodeID{2}, ident.
 
 // node is a node around a router. All members are connected unless they are in down.
 type node struct {
+	held KeyFilter
 	*Router
 	t       *testing.T
 	out     *wire.Outbox
