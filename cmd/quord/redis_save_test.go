@@ -116,6 +116,7 @@ func TestTheWayBackToRedis(t *testing.T) {
 			}
 			if f.stop(n); c.program != "" {
 				f.run("redis-server"+args, 1, "delete quord-node to import the newer data")
+				f.run("real-quord serve --dir . --addr 127.0.0.1:$PORT", 2, "to import the newer data")
 			}
 		})
 	}
@@ -155,6 +156,9 @@ func TestSaveKeepsOtherFilesAndKnowsItsOwn(t *testing.T) {
 		t.Error("the node has not replaced its own file")
 	}
 	f.write("dump.rdb", first) // from a backup
+	if f.read("appendonlydir/appendonly.aof.1.base.rdb") == first {
+		t.Error("the dump has overwritten the append-only file")
+	}
 	f.run("redis-cli -p $PORT shutdown save", 0, "")
 	if f.read("dump.rdb.before-quord") != first {
 		t.Error("a dump that was put back is lost")
@@ -200,5 +204,31 @@ func TestALimitOfTheImageEvictsNoOldKeys(t *testing.T) {
 		f.want("[maxmemory "+c.applied+"]", "AUTH secret; CONFIG GET maxmemory")
 		f.want("1", "AUTH secret; EXISTS k")
 		f.stop(n)
+	}
+}
+
+// The replaced image may have ignored its limit and its directory. Neither may cost keys, on the way to Quord or back.
+func TestIgnoredSettingsOfTheImageCostNoKeys(t *testing.T) {
+	f := newFixture(t)
+	const line = redisServer + "--appendonly yes"
+	f.write("appendonly.aof", appendOnlyFile("SET k "+strings.Repeat("v", 5000)))
+	f.env = []string{"_QUORD_IMAGE=" + f.dir, "REDIS_ARGS=--maxmemory-policy allkeys-lru --maxmemory 1000 --dir " + t.TempDir()}
+	n := f.start(line)
+	f.want("[maxmemory 0]", "CONFIG GET maxmemory")
+	f.want("1", "EXISTS k")
+	f.stop(n)
+	f.env = append(f.env, "QUORD_SAVE_AND_EXIT=true")
+	f.run(line, 1, "move the files there first")
+}
+
+// Servers may share a directory. A save must not put its keys into the append-only file of another one.
+func TestSaveLeavesTheFilesOfAnotherServer(t *testing.T) {
+	f := newFixture(t)
+	f.start(redisServer)
+	other := appendOnlyFile("SET k other")
+	f.write("appendonly.aof", other)
+	f.want("OK", "SET k own; SAVE")
+	if f.read("appendonly.aof") != other || f.read("appendonlydir/appendonly.aof.manifest") != "" {
+		t.Error("the save has replaced the append-only file")
 	}
 }

@@ -149,7 +149,11 @@ func (a *app) runStandalone(ctx context.Context, s *redisconf.Settings, out io.W
 	removePID := func() {}
 	defer func() { removePID() }()
 	if s.SaveAndExit {
-		return saveAndExit(ctx, s.Node, dir, log)
+		if err := saveAndExit(ctx, s.Node, dir, log); err != nil || s.ImageDir == "" {
+			return err
+		}
+		return fmt.Errorf("the data is saved in %s, but the settings of the image name %s: if your Redis reads that, move the files there first",
+			s.Shown["dir"], s.ImageDir)
 	}
 	var dump *server.Dump
 	if s.Node.BackupTo == "" {

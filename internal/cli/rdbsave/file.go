@@ -29,6 +29,9 @@ type Summary struct {
 // errFieldExpires ends a file of the dialect rdb.Common.
 var errFieldExpires = errors.New("a field of a hash expires")
 
+// errLedger ends a save that would lack keys.
+var errLedger = errors.New("a file of Redis cannot hold the keys of a ledger: use `quord backup`")
+
 // markField is the name of the file's first auxiliary field. Redis ignores it.
 const markField = "quord-save"
 
@@ -98,6 +101,8 @@ func (f *file) addTablet(at position) error {
 				f.libraries[string(item.Body)] = true
 				f.Library(item.Body)
 			}
+		case parts.LeafItem:
+			return errLedger
 		case parts.IndexesItem:
 			f.LacksIndexes = true
 		}

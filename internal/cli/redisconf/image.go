@@ -55,7 +55,7 @@ func (l *loader) readInImage(args []string, stdin string, environ []string) erro
 	if l.dir != plain.dir && (node.Exists(filepath.Join(plain.dir, NodeDir)) || hasData(plain.dir) && !hasData(l.dir)) {
 		l.Warnings = append(l.Warnings, fmt.Sprintf("the data stays in %s, although the settings of the image name %s: "+
 			"stop the server, and move the files there", plain.dir, l.dir))
-		l.dir = plain.dir
+		l.dir, l.ImageDir = plain.dir, l.dir
 	}
 	return im.err
 }

@@ -27,6 +27,8 @@ type Settings struct {
 	SaveAndExit bool
 	// Volumes has the directories in which an image keeps data. It is empty outside of the image.
 	Volumes []string
+	// ImageDir is "", or the directory that the settings of an image name, although the data lies in another one.
+	ImageDir string
 	// MakeDir is "", or a directory that the replaced image has, and that a new volume lacks.
 	MakeDir string
 	// OfImage has the names of the settings that come from the variables or files of an image. Format 5 has ignored those.

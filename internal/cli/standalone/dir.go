@@ -142,7 +142,8 @@ func (d *Dir) claim() error {
 	switch {
 	case err != nil:
 		return fmt.Errorf("read %s: %w. The node starts without this file", path, err)
-	case first != second && !now.OfImage: // format 5 has recorded other names
+	case now.OfImage && (first == "dump.rdb" || first == "appendonlydir/appendonly.aof"): // format 5 has ignored the image, and recorded these
+	case first != second:
 		return fmt.Errorf("%s has the keys of the server with the file %q, and this one has %q: give each server a dir of its own, "+
 			"and move its files there. If it is the same server, delete %s", d.Path, first, second, path)
 	}
@@ -174,7 +175,7 @@ func (d *Dir) finishImport() error {
 }
 
 // DirForServe returns the directory of the node for `quord serve --dir path`. That is the one which redis-server has made below path, if
-// there is one. It refuses an incomplete import, and warns if a new node would lack the data of Redis beside it.
+// there is one. It refuses an incomplete import and an outdated node, and warns if a new node would lack the data of Redis beside it.
 func DirForServe(path string, log *slog.Logger) (string, error) {
 	importing := func(dir string) bool {
 		is, _ := exists(filepath.Join(dir, importingFile)) // the node reports a directory that cannot be read
@@ -189,7 +190,7 @@ func DirForServe(path string, log *slog.Logger) (string, error) {
 	if files := (redisDir{path: path}).dataFiles(); len(files) > 0 && !node.Exists(path) {
 		log.Warn("the directory has data of Redis, which `quord serve` does not load: `quord import FILE` does", "files", files)
 	}
-	return path, nil
+	return path, resume(path)
 }
 
 func exists(path string) (bool, error) {

@@ -13,7 +13,7 @@
 //	quord-node/imported        the same file afterwards
 //	quord-node/file-names      the settings that have named the files of Redis at the first start, as one line (namesLine)
 //	quord-node/saved           the mark of the latest save (markFormat); while a save renames files, also those of the files before it
-//	quord-node/left            an empty file, from a last save for Redis until the next start
+//	quord-node/left            the listing of the files of a last save for Redis, until the next start
 //
 // The list has a line for each file with data: its quoted name, its size in bytes, and its time of modification in nanoseconds since 1970.
 //

@@ -34,7 +34,7 @@ func (d *Dir) Prepare(ctx context.Context, s *redisconf.Settings, connect func()
 	} else {
 		err = d.checkNewFiles(func() bool { return isEmpty(ctx, c) }, log)
 	}
-	if err == nil && d.RanBefore {
+	if err == nil && (d.RanBefore || d.source != "") {
 		err = keepKeys(ctx, c, s, log)
 	}
 	if err == nil {
@@ -117,8 +117,8 @@ func isEmpty(ctx context.Context, c *client.Client) bool {
 	return true
 }
 
-// keepKeys takes a limit out of the settings if it comes from the image, is new to the node, and would evict keys. The node may have grown
-// under a version that ignored the limit.
+// keepKeys takes a limit out of the settings if it comes from the image, is new to the node, and would evict keys. The data may have grown
+// under a version or an image that ignored the limit.
 func keepKeys(ctx context.Context, c *client.Client, s *redisconf.Settings, log *slog.Logger) error {
 	const limitName, policyName = "maxmemory", "maxmemory-policy"
 	limit, _ := eviction.ParseLimit(s.Parameters[limitName])

@@ -34,6 +34,10 @@ const (
 // append-only file.
 func (d *Dir) publish(mark string, log *slog.Logger) error {
 	r, files := d.redis, d.redis.loadable()
+	if !r.AppendOnly && d.hasNewAOF(files) {
+		log.Warn("append-only files have changed since the first start; they may belong to another server, and stay as they are")
+		files = slices.DeleteFunc(files, func(name string) bool { return name != r.RDB })
+	}
 	drafts := map[string]string{r.RDB: draftFile}
 	if r.AppendOnly || slices.ContainsFunc(files, func(name string) bool { return name != r.RDB }) {
 		drafts[r.base()], drafts[r.manifest()] = filepath.Join(r.AOFDir, draftFile), filepath.Join(r.AOFDir, manifestDraft)
@@ -67,7 +71,15 @@ func (d *Dir) publish(mark string, log *slog.Logger) error {
 	return d.record(savedFile, mark)
 }
 
-// draftAOF makes the drafts of an append-only file. Redis never changes a base, so that is a hard link if the file system has them.
+// hasNewAOF reports whether another program has written one of the append-only files among files since the import.
+func (d *Dir) hasNewAOF(files []string) bool {
+	listing, _ := os.ReadFile(filepath.Join(d.Path, importedFile)) // without it, all files are new
+	return slices.ContainsFunc(d.redis.changedSince(string(listing)), func(name string) bool {
+		return name != d.redis.RDB && slices.Contains(files, name) && !d.isOwn(name)
+	})
+}
+
+// draftAOF makes the drafts of an append-only file. The base is a copy: with a hard link, `cp old.rdb dump.rdb` would overwrite it.
 func (d *Dir) draftAOF(base, manifest string) error {
 	r := d.redis
 	switch err := os.Mkdir(r.at(r.AOFDir), 0o755); {
@@ -77,19 +89,17 @@ func (d *Dir) draftAOF(base, manifest string) error {
 	case !errors.Is(err, fs.ErrExist):
 		return err
 	}
-	if os.Link(r.at(draftFile), r.at(base)) != nil {
-		err := d.writeDraft(base, func(out *draft) error {
-			in, err := os.Open(r.at(draftFile))
-			if err != nil {
-				return err
-			}
-			defer in.Close()
-			_, err = io.Copy(out, in)
-			return err
-		})
-		if err != nil {
-			return err
-		}
+	in, err := os.Open(r.at(draftFile))
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	err = d.writeDraft(base, func(out *draft) error {
+		_, err := io.Copy(out, in)
+		return err
+	})
+	if err != nil {
+		return err
 	}
 	return d.writeDraft(manifest, func(out *draft) error {
 		_, err := io.WriteString(out, r.ownManifest())
@@ -138,11 +148,32 @@ func (d *Dir) checkNotLeft() error {
 	if !left {
 		return err
 	}
-	if files := slices.DeleteFunc(d.redis.loadable(), d.isOwn); len(files) > 0 {
-		return fmt.Errorf("the node has saved its data for Redis, which has written %s since: delete %s to import the newer data, "+
-			"or delete %s to go on without it", strings.Join(files, ", "), d.Path, filepath.Join(d.Path, leftFile))
+	listing, _ := os.ReadFile(filepath.Join(d.Path, leftFile)) // without it, all files are new
+	changed := d.redis.changedSince(string(listing))
+	return outdatedBy(slices.DeleteFunc(d.redis.loadable(), func(name string) bool { return d.isOwn(name) || !slices.Contains(changed, name) }), d.Path)
+}
+
+// resume is like checkNotLeft for `quord serve`, which does not know the names of Redis's files. If the node in dir may start, it forgets
+// that it has left.
+func resume(dir string) error {
+	left := filepath.Join(dir, leftFile)
+	listing, err := os.ReadFile(left)
+	if err != nil {
+		return nil //nolint:nilerr // the node reports a directory that cannot be read
 	}
-	return nil
+	if err := outdatedBy(redisDir{path: filepath.Join(dir, "..")}.changedSince(string(listing)), dir); err != nil {
+		return err
+	}
+	return os.Remove(left)
+}
+
+// outdatedBy returns the error for the node in dir if Redis has written some files since it has taken over.
+func outdatedBy(files []string, dir string) error {
+	if len(files) == 0 {
+		return nil
+	}
+	return fmt.Errorf("the node has saved its data for Redis, which has written %s since: delete %s to import the newer data, "+
+		"or delete %s to go on without it", strings.Join(files, ", "), dir, filepath.Join(dir, leftFile))
 }
 
 func (r redisDir) at(name string) string { return filepath.Join(r.path, name) }

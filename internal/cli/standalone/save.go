@@ -63,7 +63,10 @@ func (d *Dir) Leave(ctx context.Context, connect func() net.Conn, log *slog.Logg
 	if _, err := d.Save(ctx, connect, log); err != nil {
 		return err
 	}
-	return d.record(leftFile, "")
+	if old, _ := exists(d.redis.at(d.redis.AOF + keptSuffix)); old { // it is only for a warning
+		log.Warn("go back to Redis 7 or later: Redis 6 ignores the new files, and would start without keys")
+	}
+	return d.record(leftFile, d.redis.listing())
 }
 
 // syncEvery is the number of bytes after which a draft is synced. A single sync at its end would hold up the node's journal.
