@@ -35,7 +35,8 @@ func (h *Hub) Publish(pub *Publication) (waits bool) {
 	}
 	var stamped *Message
 	if pub.Stamp != nil {
-		stamped = &pub.Message
+		const stampBytes, positionBytes = 32, 10
+		stamped, size = &pub.Message, size+stampBytes+positionBytes*len(pub.Stamp.Prepared)
 	}
 	for _, a := range h.absent {
 		if !changes && a.wants(hash, pub.Patterns) {

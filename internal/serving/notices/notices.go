@@ -114,6 +114,10 @@ func (n *Notices) Applied(now time.Duration, g *tablet.Group) {
 		if e.Batch != nil {
 			n.committed = stamp
 		}
+		if e.Batch != nil && (!g.Leading() || g.Term() != e.Term) { // the coordinator has dropped the batch, and this node may lead again
+			n.kept.add(now, &e, stamp)
+			continue
+		}
 		n.publish(e.Events, e.Slots, writeOf(e.ID), stamp)
 	}
 	if g.Leading() {

@@ -15,6 +15,9 @@ import (
 // maxAdded is the size of the longest XADD whose entry is sent in this way.
 const maxAdded = 1 << 20
 
+// maxTold bounds the bytes of such answers in one turn. Further readers are only woken.
+const maxTold = 4 << 20
+
 var xadd = command.Lookup([]byte("xadd"))
 
 // addition is an XADD to a stream for which readers wait.
@@ -84,16 +87,19 @@ func (w *additionWaiter) Ended(o request.Outcome, replies [][]byte) {
 }
 
 // tellAdded answers the readers that wait for an added entry. changed are the changes of this turn; the retry of an old write has none.
-func (w *Waits) tellAdded(a addition, changed []Change) {
+// It returns what is left of room, which bounds the bytes of the answers.
+func (w *Waits) tellAdded(a addition, changed []Change, room int) int {
 	queue := w.keys[a.key]
 	if queue == nil || queue.rivals[""] == 0 || !slices.Contains(changed, Change{waitKey: a.key}) {
-		return
+		return room
 	}
 	answer := a.entry.Answer()
 	for _, q := range queue.list {
-		if !q.ended && q.claim.rivals == "" && a.entry.Ends(q.commands[0].Args) {
+		if len(answer) <= room && !q.ended && q.claim.rivals == "" && a.entry.Ends(q.commands[0].Args) {
+			room -= len(answer)
 			w.remove(q)
 			q.waiter.Ended(request.Done, [][]byte{answer})
 		}
 	}
+	return room
 }

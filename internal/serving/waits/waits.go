@@ -237,8 +237,9 @@ func (w *Waits) Changed(list []Change) { w.changed = append(w.changed, list...) 
 func (w *Waits) Wake() {
 	tried, changed, added := w.tried, w.changed, w.added
 	w.tried, w.changed, w.added = nil, nil, nil
+	room := maxTold
 	for _, a := range added {
-		w.tellAdded(a, changed)
+		room = w.tellAdded(a, changed, room)
 	}
 	for _, cl := range tried {
 		w.endPromise(cl)

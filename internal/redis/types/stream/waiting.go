@@ -77,7 +77,8 @@ func Missed(reply, answer []byte, resp3 bool) []byte {
 		return nil
 	}
 	key, _, _ := resp.BulkAt(body) // the leader has built it
-	if !eval.IsNothing(reply) && !bytes.HasPrefix(reply, []byte("-WRONGTYPE")) && firstID(reply, key).Compare(firstID(answer, key)) <= 0 {
+	failed := bytes.HasPrefix(reply, []byte("-")) && !bytes.HasPrefix(reply, []byte("-WRONGTYPE"))
+	if first := firstID(reply, key); failed || first != (collection.StreamID{}) && first.Compare(firstID(answer, key)) <= 0 {
 		return nil
 	}
 	if resp3 {
