@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 	"time"
 
@@ -49,14 +50,14 @@ type growthRow struct {
 	wanted  float64
 }
 
-var growthRows = append([]growthRow{
+var growthRows = []growthRow{
 	{name: "GET of one key", program: singleKeys(1, 0), filled: true, patience: spreadsWithin, wanted: 3.0},
 	{name: "SET of one key", program: singleKeys(0, 1), patience: spreadsWithin, wanted: 2.6},
 	{name: tenKeysRow, program: tenKeys, filled: true, patience: spreadsWithin, wanted: 3},
 	{name: "24 BullMQ queues", program: manyQueues, patience: spreadsWithin, wanted: 2.5},
 	{name: "24 queues, a worker each", program: singleWorkers, patience: spreadsWithin, wanted: 2.5},
 	{name: "MULTI of two random keys", program: twoKeys, wanted: 1.0},
-}, acrossRows()...)
+}
 
 const tenKeysRow = "MGET of ten random keys"
 
@@ -75,8 +76,11 @@ type growing struct {
 	failed int64
 }
 
-func growthSystems(options) (all []system) {
-	for _, row := range growthRows {
+func growthSystems(options) []system { return systemsOf(growthRows) }
+func acrossSystems(options) []system { return systemsOf(acrossRows()) }
+
+func systemsOf(rows []growthRow) (all []system) {
+	for _, row := range rows {
 		all = append(all, &growing{quord: quord{resp: resp{name: row.name, loads: []load{onFew, onMany}}, nodes: fewNodes, env: []string{"GOMAXPROCS=1"}}, row: row})
 	}
 	return all
@@ -285,7 +289,7 @@ func writeGrowth(out io.Writer, o options, r *results) {
 		machine(), capped, o.each, o.size, o.keys, o.duration, leastRounds)
 	fmt.Fprintln(out, "| operations for a CPU second of the busiest node | 3 nodes | 12 nodes | multiple | tablets | requests between nodes for each | log entries for each | failed during the growth | wanted | |")
 	fmt.Fprintln(out, "|---|--:|--:|--:|--:|--:|--:|--:|--:|---|")
-	for _, row := range growthRows {
+	for _, row := range slices.Concat(growthRows, acrossRows()) {
 		few, _ := r.median(row.name, onFew)
 		many, ok := r.median(row.name, onMany)
 		if !ok {

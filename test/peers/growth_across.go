@@ -15,7 +15,7 @@ import (
 	protocol "github.com/quorddb/quord/internal/redis/resp"
 )
 
-// acrossRows returns the rows of programs that use keys of several tablets together. A cluster avoids splits under some of them, until its
+// acrossRows returns the rows of the group across: programs that use keys of several tablets together. A cluster avoids splits under some of them, until its
 // data leaves no choice. So these rows compare three nodes with one tablet with a new cluster of twelve nodes and splitTablets.
 func acrossRows() (rows []growthRow) {
 	add := func(name string, m mix, wanted float64, setting ...string) {

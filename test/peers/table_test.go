@@ -118,19 +118,19 @@ func TestTablesOfSyncsAndOfTheRelease(t *testing.T) {
 // The group growth judges a row by its multiple, its failures and, for MGET, its requests. The picture needs all rows.
 func TestTableOfGrowth(t *testing.T) {
 	r := newResults()
-	for i, many := range []grown{{32, 1, 0}, {32, 1, 7}, {32, 16, 0}, {32, 3, 0}, {32, 1, 0}, {1, 1, 0}} {
+	for i, many := range []grown{{32, 1, 0.5, 0}, {32, 1, 0, 7}, {32, 16, 0, 0}, {32, 3, 0, 0}, {32, 1, 0, 0}, {1, 1, 0, 0}} {
 		if growthPicture(r) != nil {
 			t.Errorf("there is a picture of %d rows", i)
 		}
 		r.add(growthRows[i].name, onFew, measurement{perSecond: 1000, grown: grown{tablets: 1, requests: 0.7}})
-		r.add(growthRows[i].name, onMany, measurement{perSecond: []float64{3200, 2700, 1600, 900, 2600, 1500}[i], grown: many})
+		r.add(growthRows[i].name, onMany, measurement{perSecond: []float64{3200, 2700, 3100, 900, 2600, 1500}[i], grown: many})
 	}
 	var out strings.Builder
 	writeGrowth(&out, options{}, r)
 	out.Write(growthPicture(r))
 	for _, want := range []string{
-		"| GET of one key | 1000 | 3200 | 3.20 | 1 → 32 | 0.7 → 1.0 | 0 | 3.0 | reached |", "| 7 | 2.6 | missed |",
-		"| 0.7 → 16.0 | 0 | 1.5, with 8.4 requests | missed |", "| 2.5 | missed |", ">3.2</text>",
+		"| GET of one key | 1000 | 3200 | 3.20 | 1 → 32 | 0.70 → 1.00 | 0.00 → 0.50 | 0 | 3.0 | reached |", "| 7 | 2.6 | missed |",
+		"| 0.70 → 16.00 | 0.00 → 0.00 | 0 | 3.0, with 8.4 requests | missed |", "| 2.5 | missed |", ">3.2</text>",
 	} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("no %q in\n%s", want, out.String())
