@@ -8,6 +8,7 @@ import (
 	"github.com/quorddb/quord/internal/serving/indexing"
 	"github.com/quorddb/quord/internal/serving/participant"
 	"github.com/quorddb/quord/internal/serving/router"
+	"github.com/quorddb/quord/internal/serving/spread"
 )
 
 // Footprint counts the bytes that snapshots really occupy, without the counters.
@@ -23,7 +24,7 @@ func TestFootprintCountsWhatIsThere(t *testing.T) {
 		"bytes of snapshots that count as waiting": {transfers: transfers{queuedBytes: maxQueued + 1}},
 	} {
 		c.router, c.txn, c.hints = &router.Router{}, transactions{coordinator.New(nil, nil), participant.New(nil, nil)}, &hints.Hints{}
-		c.indexes = indexing.New(indexing.Config{}, nil)
+		c.indexes, c.spread = indexing.New(indexing.Config{}, nil), &spread.Reads{}
 		var got []string
 		for _, h := range c.Footprint() {
 			if h.Size > h.Limit {
