@@ -25,6 +25,8 @@ func (c *client) drawCollection(k *keyHistory, value func() string) op {
 		return c.drawSortedSet(n, part)
 	case document, filter, guarded:
 		return c.drawOfFormat3(k.kind, n, part, value)
+	case cuckoo, countMin, topK:
+		return drawSketch(k.kind, n, part)
 	case hashed:
 		switch {
 		case n < 35:

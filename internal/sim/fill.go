@@ -85,7 +85,9 @@ func (o *op) found() int {
 		return strings.Count(o.reply, "$")
 	case hmget:
 		there = strings.Contains(o.reply, "$")
-	case smismember, bfMExists:
+	case cmsQuery, topKCount:
+		there = strings.HasPrefix(o.reply, "*")
+	case smismember, bfMExists, cfMExists:
 		there = strings.Contains(o.reply, ":1")
 	case lists:
 		return 2 - strings.Count(o.reply, "*0\r\n")

@@ -68,12 +68,19 @@ const (
 	increx
 	setIfNE
 	delexIfEQ
+	// The commands on sketches.
+	cfMExists
+	cfAdd
+	cmsQuery
+	cmsIncrBy
+	topKCount
+	topKAdd
 )
 
 // reads reports whether a command is a read.
 func (v verb) reads() bool {
 	switch v {
-	case get, mget, observe, hmget, smismember, xrange, lists, zrange, jsonGet, bfMExists:
+	case get, mget, observe, hmget, smismember, xrange, lists, zrange, jsonGet, bfMExists, cfMExists, cmsQuery, topKCount:
 		return true
 	}
 	return false
@@ -135,6 +142,8 @@ func (o *op) command(key string) []string {
 		return o.transaction(key)
 	}
 	switch {
+	case o.verb >= cfMExists:
+		return o.sketchCommand(key)
 	case o.verb >= jsonGet:
 		return o.commandOfFormat3(key)
 	case o.verb >= zrange:

@@ -166,6 +166,8 @@ func TestHistoriesOfCollections(t *testing.T) {
 		"a member of a document is set and read": {document, []op{done(jsonMerge, 1, "a", "+OK\r\n"), done(jsonGet, 0, "", bulk(`{"m1":"a"}`))}, true},
 		"a document is lost":                     {document, []op{done(jsonMerge, 1, "a", "+OK\r\n"), done(jsonGet, 0, "", "_\r\n")}, false},
 		"a filter forgets an item":               {filter, []op{done(bfInsert, 1, "", "*1\r\n:1\r\n"), done(bfInsert, 1, "", "*1\r\n:1\r\n")}, false},
+		"a sketch counts an item twice":          {countMin, []op{done(cmsIncrBy, 1, "", "*1\r\n:2\r\n")}, false},
+		"a sketch is lost":                       {topK, []op{done(topKAdd, 1, "", "*1\r\n:1\r\n"), done(topKCount, 0, "", "-TopK: key does not exist\r\n")}, false},
 		"a condition holds twice":                {guarded, []op{done(setIfNE, 0, "", "+OK\r\n"), done(setIfNE, 2, "", "+OK\r\n")}, false},
 		"uncertain entries need no search":       {stream, unseen, true},
 		"a field is set, read and deleted": {hashed, []op{

@@ -109,9 +109,14 @@ const (
 	document                // JSON.MERGE, JSON.DEL, JSON.GET
 	filter                  // BF.INSERT, BF.MEXISTS, DEL
 	guarded                 // INCREX, SET IFNE, DELEX IFEQ, GET
+	cuckoo                  // CF.ADD, CF.COUNT, CF.MEXISTS, DEL
+	countMin                // CMS.INCRBY, CMS.QUERY, DEL
+	topK                    // TOPK.ADD, TOPK.COUNT, DEL
 )
 
-var kindNames = [...]string{"register", "counter", "expiring", "pair", "hash", "members", "stream", "list", "zset", "document", "filter", "guarded"}
+var kindNames = [...]string{
+	"register", "counter", "expiring", "pair", "hash", "members", "stream", "list", "zset", "document", "filter", "guarded", "cuckoo", "count-min", "top-k",
+}
 
 // Load starts clients that use the given machines, or any if there are none.
 func (w *World) Load(at ...*Machine) *Load {
@@ -155,6 +160,9 @@ func (l *Load) rotate(i int) {
 	}
 	if later := i - l.strings - collectionsInUse; later >= 0 {
 		kind = document + keyKind(later%3)
+		if later >= keysOfFormat3 {
+			kind = cuckoo + keyKind(later%sketchKeys)
+		}
 	}
 	l.named++
 	k := &keyHistory{name: fmt.Sprintf("%s%d", kindNames[kind][:1], l.named), kind: kind}
@@ -285,7 +293,7 @@ func (c *client) draw(k *keyHistory) op {
 			return op{verb: getDel}
 		}
 		return op{verb: get}
-	case hashed, members, stream, listed, sorted, document, filter, guarded:
+	case hashed, members, stream, listed, sorted, document, filter, guarded, cuckoo, countMin, topK:
 		return c.drawCollection(k, value)
 	}
 	switch {

@@ -84,6 +84,8 @@ func (k keyKind) look() op {
 		return op{verb: jsonGet}
 	case filter:
 		return op{verb: bfMExists}
+	case cuckoo, countMin, topK:
+		return op{verb: sketchVerbs[k][0]}
 	}
 	return op{verb: get}
 }
@@ -103,6 +105,8 @@ func (k keyKind) model() porcupine.Model {
 		return sortedSetModel
 	case document, filter, guarded:
 		return modelOfFormat3
+	case cuckoo, countMin, topK:
+		return sketchModel
 	}
 	return model
 }

@@ -265,6 +265,9 @@ func (r *run) live(ctx context.Context, plan []Fault, settled *time.Duration) er
 		if w.settings().Has(format.JSON) {
 			collections += keysOfFormat3
 		}
+		if w.settings().Has(format.Sketches) {
+			collections += sketchKeys
+		}
 	}
 	r.load = w.newLoad(r.opts.Clients, r.opts.Think, keysInUse, collections)
 	r.load.ValueBytes, r.load.batch = r.opts.ValueBytes, r.opts.Batch

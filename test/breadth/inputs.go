@@ -265,6 +265,38 @@ var inputs = []family{
 		BF.RESERVE c<k> 0.01 $S ; DEL c<k>
 		BF.SCANDUMP a<k> 1
 		BF.LOADCHUNK a<k> 101 <100B>`},
+	{fill: "CF.RESERVE a<k> $N00 EXPANSION 2 ; CF.INSERT a<k> ITEMS $N( item% )", operations: `
+		CF.EXISTS a<k> item<e>
+		CF.MEXISTS a<k> 5( item<any> )
+		CF.COUNT a<k> item<e>
+		CF.INFO a<k>
+		CF.ADD a<k> item<new>
+		CF.ADDNX a<k> item<new>
+		CF.DEL a<k> item<e> ; CF.ADD a<k> item<e>
+		CF.INSERT a<k> ITEMS item<new>
+		CF.INSERTNX a<k> ITEMS item<new>
+		CF.RESERVE c<k> $S ; DEL c<k>
+		CF.SCANDUMP a<k> 1
+		CF.LOADCHUNK a<k> 101 <100B>`},
+	{fill: "CMS.INITBYDIM a<k> $N0 5 ; CMS.INITBYDIM b<k> $N0 5 ; CMS.INCRBY a<k> $N( item% 1 )", operations: `
+		CMS.QUERY a<k> item<e>
+		CMS.INFO a<k>
+		CMS.INCRBY a<k> item<e> 1
+		CMS.MERGE b<k> 1 a<k>
+		CMS.INITBYDIM c<k> $N0 5 ; DEL c<k>
+		CMS.INITBYPROB c<k> 0.001 0.01 ; DEL c<k>
+		CMS.SCANDUMP a<k> 1
+		CMS.LOADCHUNK a<k> 101 <100B>`},
+	{fill: "TOPK.RESERVE a<k> 10 $N0 5 0.9 ; TOPK.ADD a<k> $N( item% )", operations: `
+		TOPK.QUERY a<k> item<e>
+		TOPK.COUNT a<k> item<e>
+		TOPK.LIST a<k> WITHCOUNT
+		TOPK.INFO a<k>
+		TOPK.ADD a<k> item<e>
+		TOPK.INCRBY a<k> item<e> 10
+		TOPK.RESERVE c<k> 10 ; DEL c<k>
+		TOPK.SCANDUMP a<k> 1
+		TOPK.LOADCHUNK a<k> 101 <100B>`},
 }
 
 const (

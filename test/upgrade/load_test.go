@@ -85,6 +85,9 @@ func sendGenerated(ctx context.Context, nodes *workload.Nodes, from release, tag
 		groups = append(groups, gen.ModuleGroups()...)
 	}
 	for _, group := range groups {
+		if group == gen.SketchGroup && from.format < 6 {
+			continue
+		}
 		commands := gen.New(gen.Config{
 			Seed: seed, Keys: generatedKeys, Tag: tag, Group: group, Now: time.Now().UnixMilli(), MaxValue: 64 << 10, Valkey: true, Large: true,
 			Format2: from.format >= 2, Format3: from.format >= 3,

@@ -28,7 +28,7 @@ type Differ struct {
 	// Written is called with the expiry of each small key that differed. It may be nil.
 	Written func(expiresAt int64)
 	// Unsure is called for each key that may come to differ without a notification of From: a stream, because consumers change it
-	// silently, a Bloom filter, and a large list of which Renew has compared only the ends. It is also called for a document
+	// silently, a sketch, and a large list of which Renew has compared only the ends. It is also called for a document
 	// whose copy may have rounded numbers. It may be nil.
 	Unsure func(*Key)
 
@@ -61,7 +61,8 @@ func (d *Differ) Add(ctx context.Context, k *Key) error {
 }
 
 func (d *Differ) note(k *Key) {
-	if d.Unsure != nil && (k.Type == Stream || k.Type == Filter || k.Type == List && k.partial && d.quick || k.LongNumber() != "") {
+	isSketch := k.Type.family() == Filter && k.Refused == nil
+	if d.Unsure != nil && (k.Type == Stream || isSketch || k.Type == List && k.partial && d.quick || k.LongNumber() != "") {
 		d.Unsure(k)
 	}
 }
@@ -229,8 +230,8 @@ func (d *Differ) same(a, b *Key) bool {
 	if a.Type == Stream {
 		return samePayload(a.Elements[0], b.Elements[0])
 	}
-	if a.Type == Filter {
-		return sameFilters(a.Elements[0], b.Elements[0])
+	if a.Type.family() == Filter {
+		return b.Refused == nil && sameFilters(a, b)
 	}
 	if a.Type == rdb.JSONType {
 		return sameDocument(a, b)

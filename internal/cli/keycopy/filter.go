@@ -11,24 +11,50 @@ import (
 
 	"github.com/quorddb/quord/internal/redis/bloom"
 	"github.com/quorddb/quord/internal/redis/rdb"
+	"github.com/quorddb/quord/internal/redis/sketch"
 )
 
-// A large Bloom filter is copied as the commands BF.LOADCHUNK that build it: its header, and then its chunks that are not all zeros.
+// A large sketch is copied as the commands LOADCHUNK that build it: its header, and then its chunks that are not all zeros.
 // The chunks have the same borders whatever server has the filter, so that two filters can be compared.
 
-const loadChunk = "BF.LOADCHUNK"
+func init() {
+	for _, kind := range sketch.Kinds {
+		builds[Type(kind.Name())] = []string{kind.LoadChunk()}
+	}
+}
 
-func buildChunk(cursor uint64, data string) []string {
-	return []string{loadChunk, strconv.FormatUint(cursor, 10), data}
+// sketch returns the kind of a filter or another sketch, and nil for other types.
+func (t Type) sketch() *sketch.Kind { return sketch.Named(string(t)) }
+
+// family returns Filter for all sketches, which are copied in the same way. It returns any other type itself.
+func (t Type) family() Type {
+	if t.sketch() != nil {
+		return Filter
+	}
+	return t
+}
+
+// notCopied returns the reason for a key whose type, or whose encoding of that type, Quord lacks.
+func (t Type) notCopied() error { return fmt.Errorf("the type %s cannot be copied", t) }
+
+// refuseForeign refuses a sketch whose payload has an encoding that only Redis reads.
+func (k *Key) refuseForeign() {
+	if kind := k.Type.sketch(); kind.IsOwn() && rdb.ModuleKindOf([]byte(k.Elements[0])) != kind.Payload {
+		k.Elements, k.Refused = nil, k.Type.notCopied()
+	}
+}
+
+func buildChunk(kind *sketch.Kind, cursor uint64, data string) []string {
+	return []string{kind.LoadChunk(), strconv.FormatUint(cursor, 10), data}
 }
 
 // chunksOf yields the commands for the bytes of a filter from an offset on. They lie in one layer, at a multiple of bloom.ChunkSize.
-func chunksOf[T string | []byte](offset uint64, data T) iter.Seq[[]string] {
+func chunksOf[T string | []byte](kind *sketch.Kind, offset uint64, data T) iter.Seq[[]string] {
 	return func(yield func([]string) bool) {
 		for from := 0; from < len(data); from += bloom.ChunkSize {
 			to := min(from+bloom.ChunkSize, len(data))
 			chunk := string(data[from:to])
-			if strings.Count(chunk, "\x00") < len(chunk) && !yield(buildChunk(bloom.HeaderCursor+offset+uint64(to), chunk)) {
+			if strings.Count(chunk, "\x00") < len(chunk) && !yield(buildChunk(kind, bloom.HeaderCursor+offset+uint64(to), chunk)) {
 				return
 			}
 		}
@@ -43,6 +69,9 @@ func (r *Reader) readFilter(ctx context.Context, f *found, yield func(*Key) erro
 	switch err = s.filter(ctx); {
 	case errors.Is(err, errGone):
 		return true, nil
+	case errors.Is(err, sketch.ErrForeign):
+		err = f.key.Type.notCopied()
+		fallthrough
 	case errors.Is(err, bloom.ErrMalformed), errors.Is(err, bloom.ErrTooLarge):
 		k := f.key
 		k.Refused = err
@@ -55,15 +84,19 @@ func (r *Reader) readFilter(ctx context.Context, f *found, yield func(*Key) erro
 
 // filter reads the header and the chunks of a filter.
 func (s *streamReader) filter(ctx context.Context) error {
+	kind := s.key.Type.sketch()
 	header, err := s.chunk(ctx, 0)
+	if kind.IsOwn() && isUnavailable(errors.Unwrap(err)) { // Redis lacks CMS.SCANDUMP and TOPK.SCANDUMP
+		return sketch.ErrForeign
+	}
 	if err != nil {
 		return err
 	}
-	shape, err := bloom.ParseHeader([]byte(header))
+	shape, err := kind.ParseHeader([]byte(header))
 	if err != nil {
 		return err
 	}
-	if err := s.part(ctx, [][]string{buildChunk(bloom.HeaderCursor, header)}); err != nil {
+	if err := s.part(ctx, [][]string{buildChunk(kind, bloom.HeaderCursor, header)}); err != nil {
 		return err
 	}
 	for offset := uint64(0); offset < shape.Bytes(); {
@@ -74,7 +107,7 @@ func (s *streamReader) filter(ctx context.Context) error {
 		if len(data) == 0 || uint64(len(data)) > shape.RestOfLayer(offset) { // it is another filter by now
 			return errGone
 		}
-		for words := range chunksOf(offset, data) {
+		for words := range chunksOf(kind, offset, data) {
 			if err := s.part(ctx, [][]string{words}); err != nil {
 				return err
 			}
@@ -86,32 +119,34 @@ func (s *streamReader) filter(ctx context.Context) error {
 
 // chunk returns the data that follows a cursor.
 func (s *streamReader) chunk(ctx context.Context, cursor uint64) (data string, err error) {
-	reply, err := s.do(ctx, "BF.SCANDUMP", s.key.Name, strconv.FormatUint(cursor, 10))
+	scanDump := s.key.Type.sketch().ScanDump()
+	reply, err := s.do(ctx, scanDump, s.key.Name, strconv.FormatUint(cursor, 10))
 	if err != nil {
 		return "", err
 	}
 	pair, err := list(reply)
 	if err != nil || len(pair) != 2 {
-		return "", fmt.Errorf("key %q: answer to BF.SCANDUMP: %w", s.key.Name, orUnexpected(err))
+		return "", fmt.Errorf("key %q: answer to %s: %w", s.key.Name, scanDump, orUnexpected(err))
 	}
 	data, _ = pair[1].(string)
 	return data, nil
 }
 
 // buildOfFilter yields the commands that build the filter in a payload. ok is false if it holds none.
-func buildOfFilter(payload string) (build iter.Seq[[]string], ok bool) {
+func buildOfFilter(k *Key) (build iter.Seq[[]string], ok bool) {
+	kind, payload := k.Type.sketch(), k.Elements[0]
 	v, err := rdb.Parse([]byte(payload), len(payload)+maxPayload)
-	if err != nil || v.Kind != rdb.Bloom {
+	if err != nil || v.Kind != kind.Payload {
 		return nil, false
 	}
-	shape, layers, err := bloom.ReadPayload(v.Module())
+	shape, layers, err := kind.ReadPayload(v.Module())
 	return func(yield func([]string) bool) {
-		if !yield(buildChunk(bloom.HeaderCursor, string(shape.AppendHeader(nil)))) {
+		if !yield(buildChunk(kind, bloom.HeaderCursor, string(shape.AppendHeader(nil)))) {
 			return
 		}
 		offset := uint64(0)
 		for _, layer := range layers {
-			for words := range chunksOf(offset, layer) {
+			for words := range chunksOf(kind, offset, layer) {
 				if !yield(words) {
 					return
 				}
@@ -123,10 +158,10 @@ func buildOfFilter(payload string) (build iter.Seq[[]string], ok bool) {
 
 // writeInChunks stores a filter whose payload is too long for one command. It returns false for any other key.
 func (w *Writer) writeInChunks(ctx context.Context, k *Key) (written bool, err error) {
-	if k.Type != Filter || !k.IsPayload() || len(k.Elements[0]) <= batchBytes {
+	if k.Type.family() != Filter || !k.IsPayload() || len(k.Elements[0]) <= batchBytes {
 		return false, nil
 	}
-	build, ok := buildOfFilter(k.Elements[0])
+	build, ok := buildOfFilter(k)
 	if !ok {
 		return false, nil // the server tells why
 	}
@@ -144,7 +179,7 @@ func (w *Writer) writeInChunks(ctx context.Context, k *Key) (written bool, err e
 }
 
 // sameFilters reports whether two payloads hold equal filters. Redis compresses its payloads, and Quord does not.
-func sameFilters(a, b string) bool {
+func sameFilters(a, b *Key) bool {
 	x, okX := buildOfFilter(a)
 	y, okY := buildOfFilter(b)
 	return okX && okY && slices.EqualFunc(slices.Collect(x), slices.Collect(y), slices.Equal)

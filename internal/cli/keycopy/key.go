@@ -50,14 +50,16 @@ const (
 
 // isOther reports whether t is none of these types. Such a value is copied by DUMP and RESTORE.
 func (t Type) isOther() bool {
-	return !slices.Contains([]Type{String, List, Set, Hash, SortedSet, Stream, Filter}, t)
+	return !slices.Contains([]Type{String, List, Set, Hash, SortedSet, Stream, Filter}, t.family())
 }
 
 // hasBuild reports whether a small value of the type is copied as a payload of DUMP, and a large one as Key.Build.
 func (t Type) hasBuild() bool { return builds[t] != nil }
 
 // isOfModule reports whether t is the type of a module of Redis that Quord lacks. Their names have nine characters.
-func (t Type) isOfModule() bool { return len(t) == 9 && rdb.ModuleKind(string(t)) == 0 }
+func (t Type) isOfModule() bool {
+	return len(t) == 9 && rdb.ModuleKind(string(t)) == 0 && t.sketch() == nil
+}
 
 // IsPayload reports whether the only element of the key is a payload of DUMP.
 func (k *Key) IsPayload() bool { return k.Type.hasBuild() && k.Build == nil || k.Type.isOther() }

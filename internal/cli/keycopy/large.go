@@ -32,7 +32,7 @@ func (d *Differ) part(ctx context.Context, k *Key) (err error) {
 	}
 	l := d.large
 	if l.there {
-		switch k.Type {
+		switch k.Type.family() {
 		case Stream:
 			if l.there, err = d.mergeStream(ctx, k); l.there && err == nil {
 				return ErrSkip

@@ -81,7 +81,7 @@ func (k *Key) isText() bool {
 
 // shape returns the value of a key in the shape of its JSON.
 func shape(k *Key, text func(string) string) any {
-	switch k.Type {
+	switch k.Type.family() {
 	case String:
 		return text(k.Elements[0])
 	case Hash:
@@ -155,8 +155,8 @@ func ParseLine(b []byte, now int64) (*Key, error) {
 	if l.Type == "" {
 		k.Type = String
 	}
-	if strings.EqualFold(string(k.Type), string(Filter)) {
-		k.Type = Filter
+	if kind := k.Type.sketch(); kind != nil {
+		k.Type = Type(kind.Name())
 	}
 	if l.Database < 0 {
 		return nil, fmt.Errorf("db %d: want 0 or more", l.Database)

@@ -180,7 +180,7 @@ func (r *Reader) describe(ctx context.Context, names []string) (all []found, err
 		f := found{key: Key{Database: r.Database, Name: name, Type: Type(kind)}, cursor: "0", count: partElements}
 		f.key.setExpiry(expiry)
 		if f.key.Type.isOfModule() {
-			f.key.Refused = fmt.Errorf("the type %s cannot be copied", kind)
+			f.key.Refused = f.key.Type.notCopied()
 		}
 		if f.bytes, ok = replies[3*i+2].(int64); !ok {
 			if err := problem(replies[3*i+2]); err != nil && !isUnavailable(err) {
@@ -245,7 +245,7 @@ func (r *Reader) finish(ctx context.Context, f *found, yield func(*Key) error) (
 	}
 	for {
 		f.key.partial = f.cursor != "0"
-		if len(f.key.Elements) > 0 { // otherwise it was deleted, or this part is empty
+		if len(f.key.Elements) > 0 || f.key.Refused != nil { // otherwise it was deleted, or this part is empty
 			k := f.key // yield may keep it
 			if err := yield(&k); errors.Is(err, ErrSkip) {
 				return false, nil
@@ -281,7 +281,7 @@ func (r *Reader) finish(ctx context.Context, f *found, yield func(*Key) error) (
 
 // readBuild calls yield for the parts of a large value whose type hasBuild. changed is true if the key has another type by now.
 func (r *Reader) readBuild(ctx context.Context, f *found, yield func(*Key) error) (changed bool, err error) {
-	if f.key.Type == Filter {
+	if f.key.Type.family() == Filter {
 		return r.readFilter(ctx, f, yield)
 	}
 	return r.readStream(ctx, f, yield)
@@ -328,6 +328,7 @@ func (f *found) take(reply any) error {
 		switch reply := reply.(type) {
 		case string:
 			f.key.Elements = []string{reply}
+			f.key.refuseForeign()
 		case nil: // deleted
 		default:
 			_, err := list(reply)

@@ -13,8 +13,8 @@ import (
 // A payload of DUMP has to fit into one command, so a large stream is copied as the commands that build it: first its entries, then its
 // counters, its settings, the messages of its producers, its consumer groups and their pending entries.
 
-// builds are the commands that build a large value of each type.
-var builds = map[Type][]string{Filter: {loadChunk}, Stream: {"XADD", "XSETID", "XGROUP", "XCLAIM", "XNACK", "XCFGSET", recordMessage}}
+// builds are the commands that build a large value of each type. filter.go adds those of sketches.
+var builds = map[Type][]string{Stream: {"XADD", "XSETID", "XGROUP", "XCLAIM", "XNACK", "XCFGSET", recordMessage}}
 
 // build returns a command of k.Build with the key.
 func (k *Key) build(words []string) []any {
@@ -28,7 +28,7 @@ func (k *Key) build(words []string) []any {
 	return slices.Insert(command, 1, any(k.Name))
 }
 
-// streamReader reads one large stream, or one large Bloom filter.
+// streamReader reads one large stream, or one large sketch.
 type streamReader struct {
 	ask   Ask
 	key   Key

@@ -226,7 +226,7 @@ func (w *Writer) add(k *Key) {
 		w.send(k, "RESTORE", k.Name, k.ExpiresAt, k.payload(), "REPLACE", "ABSTTL")
 		return
 	}
-	switch k.Type {
+	switch k.Type.family() {
 	case String:
 		set := []any{"SET", k.Name, k.Elements[0]}
 		switch {

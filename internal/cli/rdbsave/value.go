@@ -11,7 +11,8 @@ import (
 	"github.com/quorddb/quord/internal/redis/jsondump"
 	"github.com/quorddb/quord/internal/redis/parts"
 	"github.com/quorddb/quord/internal/redis/rdb"
-	"github.com/quorddb/quord/internal/redis/types/bf"
+	"github.com/quorddb/quord/internal/redis/sketch"
+	"github.com/quorddb/quord/internal/redis/types/sparse"
 )
 
 // value is a key whose parts can be read several times.
@@ -91,6 +92,9 @@ func (f *file) addValue(v *value) error {
 	case parts.Bloom:
 		return f.addFilter(v)
 	default:
+		if kind := sketch.OfPart(t); kind.IsOwn() {
+			return kind.NotForRedis()
+		}
 		return t.Unknown()
 	}
 	return nil
@@ -211,7 +215,7 @@ func (f *file) addFilter(v *value) error {
 			if len(piece) == 0 {
 				begins = end
 				if text, more := next(); more {
-					begins, piece = bf.PieceOf(text)
+					begins, piece = sparse.PieceOf(text)
 				}
 			}
 			b := zeros[:min(begins-at, end-at, uint64(len(zeros)))]

@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorddb/quord/internal/cli/keycopy"
 	"github.com/quorddb/quord/internal/redis/rdb"
+	"github.com/quorddb/quord/internal/redis/sketch"
 )
 
 // A part of a collection ends when it has this many words or bytes.
@@ -24,6 +25,7 @@ const (
 var types = map[rdb.Kind]keycopy.Type{
 	rdb.String: keycopy.String, rdb.List: keycopy.List, rdb.Set: keycopy.Set,
 	rdb.SortedSet: keycopy.SortedSet, rdb.Hash: keycopy.Hash, rdb.Stream: keycopy.Stream, rdb.JSON: rdb.JSONType, rdb.Bloom: rdb.BloomType,
+	rdb.Cuckoo: keycopy.Type(sketch.Cuckoo.Name()), rdb.CountMin: keycopy.Type(sketch.CountMin.Name()), rdb.TopK: keycopy.Type(sketch.TopK.Name()),
 }
 
 // readRDB passes the content of an RDB file to v, and returns the commands after it. It notes the server, and the data of

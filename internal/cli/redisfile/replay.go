@@ -291,7 +291,7 @@ func wordsOf(args [][]byte) []any {
 // is, because the command may carry a wrong value to the others.
 func (r *replay) apply(ctx context.Context, database int, args [][]byte) error {
 	reply, _, err := r.do(ctx, database, wordsOf(args)...)
-	refusal := failure(reply)
+	refusal := cmp.Or(checkReplay(args[0]), failure(reply))
 	if err != nil || refusal == nil && len(r.refused) == 0 {
 		return err
 	}

@@ -78,6 +78,7 @@ func isCut(arg []byte) bool { return len(arg) > ShownBytes }
 var readers = map[string]string{
 	"string": "GET", "bitmap": "GET", "hyperloglog": "GET", "hash": "HGETALL", "list": "LRANGE", "set": "SMEMBERS",
 	"sorted-set": "ZRANGE", "geo": "ZRANGE", "stream": "XRANGE", "json": "JSON.GET", "bf": "BF.EXISTS",
+	"cf": "CF.EXISTS", "cms": "CMS.QUERY", "topk": "TOPK.LIST",
 }
 
 // readersOf returns the commands that a viewer needs for the values in the arguments of a command.

@@ -1,27 +1,29 @@
 package web
 
 import (
+	"cmp"
 	"slices"
-	"strconv"
 
-	"github.com/quorddb/quord/internal/redis/rdb"
+	"github.com/quorddb/quord/internal/redis/sketch"
 )
 
-// readFilter describes a Bloom filter, whose items cannot be listed. Its Length is its size in bytes.
-func readFilter(q *query, key string) (any, error) {
-	info, err := q.do("BF.INFO", key)
+// readFilter describes a filter or another sketch, without its items. Its Length is its size in bytes.
+func readFilter(q *query, kind *sketch.Kind, key string) (any, error) {
+	info, err := q.do(kind.Prefix+".INFO", key)
 	if err != nil {
 		return nil, err
 	}
-	v := value{Type: rdb.BloomType, Length: number(info, "Size"), Columns: []string{"Property", "#Value"}, Rows: [][]string{}}
+	v := value{Type: kind.Name(), Length: number(info, "Size"), Columns: []string{"Property", "#Value"}, Rows: [][]string{}}
 	for fact := range slices.Chunk(info.Elems, 2) {
-		shown := "none" // the expansion of a filter that does not grow
-		if n, isNumber := fact[len(fact)-1].Int(); isNumber {
-			shown = strconv.FormatInt(n, 10)
-		}
+		shown := cmp.Or(string(fact[len(fact)-1].Text), "none") // a Bloom filter that does not grow has no expansion
 		if name := string(fact[0].Text); name != "Size" {
 			v.Rows = append(v.Rows, []string{name, shown})
 		}
 	}
-	return v, nil
+	if v.Length > 0 {
+		return v, nil
+	}
+	size, err := q.do("MEMORY", "USAGE", key)
+	v.Length, _ = size.Int() // 0 if the key has gone meanwhile
+	return v, err
 }

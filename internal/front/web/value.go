@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorddb/quord/internal/redis/rdb"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/redis/sketch"
 )
 
 // The console shows maxString bytes of a string, and about maxElements of a collection at a time.
@@ -93,11 +94,11 @@ func readValue(q *query) (any, error) {
 	if string(kind.Text) == "none" {
 		return nil, &failure{http.StatusNotFound, "the key does not exist any more"}
 	}
-	switch string(kind.Text) {
-	case rdb.JSONType:
+	if string(kind.Text) == rdb.JSONType {
 		return readDocument(q, name, q.Get("path"))
-	case rdb.BloomType:
-		return readFilter(q, name)
+	}
+	if k := sketch.Named(string(kind.Text)); k != nil {
+		return readFilter(q, k, name)
 	}
 	r, known := readers[string(kind.Text)]
 	if !known {

@@ -2,6 +2,7 @@ package command
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/eval"
@@ -13,7 +14,7 @@ import (
 // Modules returns the modules of Redis whose commands a format has.
 func Modules(f format.Number) (modules []*eval.Module) {
 	for _, t := range types {
-		if t.Module != nil && t.Since() <= f {
+		if t.Module != nil && t.Since() <= f && !slices.ContainsFunc(modules, func(m *eval.Module) bool { return m.Name == t.Module.Name }) {
 			modules = append(modules, t.Module)
 		}
 	}
@@ -41,8 +42,8 @@ func inModule(s *eval.Spec, name []byte) bool {
 	if eval.EqualFold(name, searchModule.Name) {
 		return s.Group == searchGroup
 	}
-	t := findType(func(t *eval.Type) bool { return t.Module != nil && bytes.EqualFold(name, []byte(t.Module.Name)) })
-	return t != nil && s.Group == t.Sections[0].Group
+	t := findType(func(t *eval.Type) bool { return t.Module != nil && s.Group == t.Sections[0].Group })
+	return t != nil && bytes.EqualFold(name, []byte(t.Module.Name))
 }
 
 // formatOfRestore is the OptionFormat of RESTORE: the first format with the type of the payload.

@@ -33,10 +33,13 @@ func evalQuordStore(v eval.View, args [][]byte, out []byte) []byte {
 		encoded = bytes.Join(args[3:], nil)
 	}
 	since, ok := resp.ParseInt(args[2])
-	p, err := parts.ParseWhile(encoded, func() bool { v.Hold(decodedBytes); return true })
+	var p parts.Part
+	var err error
 	t := typeOfPart(encoded)
 	if kind := parts.TypeOf(encoded); kind != 0 && (t == nil || t.Since() > v.Format()) {
 		err = kind.Unknown()
+	} else {
+		p, err = parts.ParseWhile(encoded, func() bool { v.Hold(decodedBytes); return true })
 	}
 	if p.NeedsStreams3() && !v.Format().Has(format.Streams3) {
 		err = parts.ErrElements

@@ -27,7 +27,7 @@ const ofRedis8 = `gcra sflush trimslots cluster|migration lmovem blmovem sunionc
 	arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget armset arnext arop arring arscan arseek arset
 	vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim
 	ft.* _ft.* search.* ts.* timeseries.* cf.* cms.* topk.* tdigest.*
-	@timeseries @cuckoo @cms @topk @tdigest @array @vectorset`
+	@timeseries @tdigest @array @vectorset`
 
 func init() {
 	var all []acl.Command

@@ -193,7 +193,7 @@ func TestStoredRulesMayNameUnknownCommandsOfAType(t *testing.T) {
 
 // The category of a module has all its commands, and no others.
 func TestCategoriesOfModules(t *testing.T) {
-	for category, prefix := range map[string]string{"json": "json.", "bloom": "bf."} {
+	for category, prefix := range map[string]string{"json": "json.", "bloom": "bf.", "cuckoo": "cf.", "cms": "cms.", "topk": "topk."} {
 		r, members := rightsOf(t, "~* +@"+category), 0
 		for _, s := range command.List() {
 			if !strings.HasPrefix(s.Name, prefix) {

@@ -7,17 +7,22 @@ import (
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/types/bf"
+	"github.com/quorddb/quord/internal/redis/types/cf"
+	"github.com/quorddb/quord/internal/redis/types/cms"
 	"github.com/quorddb/quord/internal/redis/types/hash"
 	"github.com/quorddb/quord/internal/redis/types/json"
 	"github.com/quorddb/quord/internal/redis/types/list"
 	"github.com/quorddb/quord/internal/redis/types/set"
 	"github.com/quorddb/quord/internal/redis/types/str"
 	"github.com/quorddb/quord/internal/redis/types/stream"
+	"github.com/quorddb/quord/internal/redis/types/topk"
 	"github.com/quorddb/quord/internal/redis/types/zset"
 )
 
 // types lists the types of values.
-var types = []*eval.Type{&str.Type, &hash.Type, &list.Type, &set.Type, &zset.Type, &stream.Type, &json.Type, &bf.Type}
+var types = []*eval.Type{
+	&str.Type, &hash.Type, &list.Type, &set.Type, &zset.Type, &stream.Type, &json.Type, &bf.Type, &cf.Type, &cms.Type, &topk.Type,
+}
 
 // typeOf finds a type by its kind.
 var typeOf = indexTypes(types)

@@ -386,11 +386,15 @@ const (
 	JSONCategory
 	BloomCategory
 	SearchCategory
+	CuckooCategory
+	CountMinCategory
+	TopKCategory
 )
 
 var CategoryNames = [...]string{
 	"keyspace", "read", "write", "string", "fast", "slow", "admin", "dangerous", "connection", "scripting", "bitmap",
 	"hash", "list", "set", "sortedset", "pubsub", "transaction", "stream", "blocking", "hyperloglog", "geo", "json", "bloom", "search",
+	"cuckoo", "cms", "topk",
 }
 
 // Names returns the category names for ACL CAT, without the '@'.

@@ -42,7 +42,8 @@
 //	              'm' producer (text), name (text), ID                         a message of a producer
 //	              's' last ID, highest deleted ID, entries ever added          the end of the last part
 //	7 JSON        the whole document as JSON (text), in a single part
-//	8 Bloom       the header, and then pieces of the filter (text each); see package types/bf
+//	8 Bloom       the header, and then pieces of the filter (text each); see package types/sparse
+//	9 to 11       the same for a cuckoo filter, a count-min sketch and a top-k list
 //
 // An ID consists of two numbers. A part of a stream repeats the group that it continues.
 //

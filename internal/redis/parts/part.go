@@ -22,6 +22,9 @@ const (
 	Stream
 	JSON
 	Bloom
+	Cuckoo
+	CountMin
+	TopK
 )
 
 // Head is the beginning of a part.
@@ -107,7 +110,7 @@ func parseHead(r *codec.Reader) (Head, error) {
 	kind, last := Type(r.Byte()), r.Byte()
 	h := Head{Type: kind, Last: last == 1, Number: r.Uvarint(), ExpireAt: decodeTime(r)}
 	switch {
-	case kind > Bloom:
+	case kind > TopK:
 		return Head{}, kind.Unknown()
 	case r.Failed() || kind == 0 || last > 1:
 		return Head{}, fmt.Errorf("the beginning of a value is %w", ErrDamaged)

@@ -15,7 +15,7 @@
 // producers or released entries need version 14, that of Redis 8.8.
 //
 // It reads the payloads of Redis 2.6 to 8.12 and Valkey 7.2 to 9.2, except the types in lacking.go, and modules other than JSON and Bloom
-// filters. Of later versions, it reads the types up to 21.
+// filters. Of later versions, it reads the types up to 21. It also reads the payloads of Quord's own sketches.
 //
 // # Format
 //

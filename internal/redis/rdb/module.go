@@ -32,6 +32,9 @@ const (
 	BloomType = "MBbloom--"
 )
 
+// The names of types that Redis stores differently. It has other names for them, so neither server misreads the other's payloads.
+const CuckooType, CountMinType, TopKType = "Quord--CF", "Quord-CMS", "QuordTopK"
+
 // ModuleKind returns the kind of a module's type, or 0 if it has none.
 func ModuleKind(name string) Kind {
 	switch name {
@@ -39,6 +42,12 @@ func ModuleKind(name string) Kind {
 		return JSON
 	case BloomType:
 		return Bloom
+	case CuckooType:
+		return Cuckoo
+	case CountMinType:
+		return CountMin
+	case TopKType:
+		return TopK
 	}
 	return 0
 }

@@ -31,7 +31,10 @@ const (
 	Hash
 	Stream
 	JSON  // of a module, see module.go
-	Bloom // of a module
+	Bloom // of a module, like the following
+	Cuckoo
+	CountMin
+	TopK
 )
 
 // The types in the first byte of a payload.
@@ -175,7 +178,7 @@ func ParseUpTo(newestRedis uint16, payload []byte, limit int, hold func(bytes in
 	case Stream:
 		r.entries(func(StreamEntry) bool { v.Len++; return true })
 		v.stream = r.streamInfo(v.encoding)
-	case JSON, Bloom:
+	case JSON, Bloom, Cuckoo, CountMin, TopK:
 		for r.number(); r.moduleItem(nil); {
 			v.Len++
 		}

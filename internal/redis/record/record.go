@@ -25,9 +25,12 @@ const (
 	Stream
 	JSON
 	Bloom
+	Cuckoo
+	CountMin
+	TopK
 
 	// LastKind is the highest number that a format has.
-	LastKind = Bloom
+	LastKind = TopK
 )
 
 // String returns the reply of the command TYPE for k.
@@ -49,6 +52,12 @@ func (k Kind) String() string {
 		return "ReJSON-RL"
 	case Bloom:
 		return "MBbloom--"
+	case Cuckoo:
+		return "MBbloomCF"
+	case CountMin:
+		return "CMSk-TYPE"
+	case TopK:
+		return "TopK-TYPE"
 	}
 	return "unknown"
 }

@@ -31,7 +31,7 @@ var chosen = []struct {
 	names string
 }{
 	{newValues, `set setex psetex setnx getset mset msetnx msetex incr incrby decr decrby incrbyfloat increx bitop pfmerge quord.put
-		del unlink getdel delex delifeq quord.del copy move restore quord.store _rescue
+		del unlink getdel delex delifeq quord.del copy move restore quord.store _rescue cms.merge
 		sort sdiffstore sinterstore sunionstore zdiffstore zinterstore zunionstore zrangestore georadius georadiusbymember geosearchstore`},
 	{form{after: (*call).asSent}, `append setrange setbit bitfield pfadd hset hmset hdel
 		lpush rpush lpushx rpushx lpop rpop linsert lrem lset ltrim sadd srem
@@ -40,6 +40,8 @@ var chosen = []struct {
 		xgroup|create xgroup|createconsumer xgroup|delconsumer xgroup|destroy xgroup|setid
 		json.set json.merge json.del json.forget json.clear json.toggle json.strappend
 		json.arrappend json.arrinsert json.arrtrim bf.add bf.madd bf.insert bf.reserve bf.loadchunk`},
+	{form{after: (*call).asSent}, `cf.reserve cf.add cf.addnx cf.insert cf.insertnx cf.del cf.loadchunk
+		cms.initbydim cms.initbyprob cms.incrby cms.loadchunk topk.reserve topk.add topk.incrby topk.loadchunk`},
 	{form{after: (*call).expiry}, `expire pexpire expireat pexpireat persist getex`},
 	{form{after: (*call).renamed}, `rename renamenx`},
 	{form{after: (*call).oneField}, `hsetnx hincrby hincrbyfloat`},

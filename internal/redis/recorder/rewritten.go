@@ -7,9 +7,9 @@ import (
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
-	"github.com/quorddb/quord/internal/redis/parts"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/redis/sketch"
 )
 
 // asSent records the write itself. A record has no protocol and no user, so the write must have the same effect for every client.
@@ -42,14 +42,14 @@ func (c *call) expiry() {
 const maxRenamed = 1 << 20
 
 // renamed records RENAME as DEL and the new value, because a reader with a pattern may not have the old key. It stays a RENAME if the
-// value is large, which takes no time to get another key, or if the commands might exceed their bound. The payload of a Bloom filter may be
+// value is large, which takes no time to get another key, or if the commands might exceed their bound. The payload of a sketch may be
 // much larger than what is stored.
 func (c *call) renamed() {
 	small, isStream := false, false
 	c.inspect(c.database, func(v eval.View) {
 		r, found := v.Get(c.args[2])
 		isStream = r.Kind == record.Stream
-		small = !found || sizeOf(&r) <= maxRenamed && command.TypeOf(r.Kind).Part != parts.Bloom
+		small = !found || sizeOf(&r) <= maxRenamed && sketch.Named(r.Kind.String()) == nil
 	})
 	switch {
 	case !small || len(c.commands) >= (c.start+c.most)/2:

@@ -11,7 +11,8 @@ import (
 	"github.com/quorddb/quord/internal/redis/longstring"
 	"github.com/quorddb/quord/internal/redis/parts"
 	"github.com/quorddb/quord/internal/redis/record"
-	"github.com/quorddb/quord/internal/redis/types/bf"
+	"github.com/quorddb/quord/internal/redis/sketch"
+	"github.com/quorddb/quord/internal/redis/types/sparse"
 )
 
 // newValues records what each changed key holds now.
@@ -49,8 +50,8 @@ func (c *call) wholeValue(v eval.View, key []byte) {
 	if r.Kind != record.String || !found {
 		c.emit(database, "DEL", key)
 	}
-	if r.Kind == record.Bloom && sizeOf(&r) > maxRestoredFilter && v.Format().Has(format.CountedMemory) {
-		c.largeFilter(v, key, &r)
+	if k := sketch.Named(r.Kind.String()); k != nil && sizeOf(&r) > maxRestoredFilter && v.Format().Has(format.CountedMemory) {
+		c.largeFilter(v, k, key, &r)
 		return
 	}
 	c.lost = c.lost || sizeOf(&r) > int64(c.most-len(c.commands))
@@ -94,13 +95,13 @@ func (v withRoom) Memory() eval.Memory {
 	return m
 }
 
-// maxRestoredFilter is the size of the largest Bloom filter that is recorded as a payload, which has all its zeros.
+// maxRestoredFilter is the size of the largest sketch that is recorded as a payload, which has all its zeros.
 const maxRestoredFilter = 1 << 20
 
-// largeFilter records the stored bytes of a Bloom filter.
-func (c *call) largeFilter(v eval.View, key []byte, r *record.Record) {
-	for cursor, data := range bf.Chunks(v, key, r) {
-		c.emit(v.Selected(), "BF.LOADCHUNK", key, number(cursor), data)
+// largeFilter records the stored bytes of a sketch.
+func (c *call) largeFilter(v eval.View, k *sketch.Kind, key []byte, r *record.Record) {
+	for cursor, data := range sparse.Chunks(v, k, key, r) {
+		c.emit(v.Selected(), k.LoadChunk(), key, number(cursor), data)
 		if c.lost {
 			return
 		}

@@ -36,6 +36,9 @@ var samples = map[string]sample{
 
 	"ReJSON-RL": {`JSON.MERGE $key $ {"$element":[1.5]}`, "JSON.GET $key"},
 	"MBbloom--": {"BF.INSERT $key CAPACITY 1000000 ERROR 1e-9 ITEMS $element", "BF.SCANDUMP $key 1"},
+	"MBbloomCF": {"CF.INSERT $key CAPACITY 500000 ITEMS $element", "CF.SCANDUMP $key 1"},
+	"CMSk-TYPE": {"EVAL redis.pcall('cms.initbydim',KEYS[1],2000,60);return(redis.call('cms.incrby',KEYS[1],ARGV[1],7)) 1 $key $element", "CMS.SCANDUMP $key 1"},
+	"TopK-TYPE": {"EVAL redis.pcall('topk.reserve',KEYS[1],38);return(#redis.call('topk.add',KEYS[1],ARGV[1])) 1 $key $element", "TOPK.LIST $key WITHCOUNT"},
 }
 
 // A value of any type stays the same wherever it is copied or moved to.

@@ -168,6 +168,15 @@ var churns = map[string]func(r *rand.Rand, step, size int) []string{
 	"bloom": func(_ *rand.Rand, step, size int) []string {
 		return []string{fmt.Sprint("bf.insert k capacity ", size, " items ", step)}
 	},
+	gen.SketchGroup: func(_ *rand.Rand, step, size int) []string {
+		kind := slices.Index(agedSizes, size)
+		if step == 0 {
+			return []string{[]string{"cf.reserve k 3000", "cms.initbydim k 200 4", "topk.reserve k 20"}[kind]}
+		}
+		return [][]string{
+			{fmt.Sprint("cf.add k ", step), fmt.Sprint("cf.del k ", step-size)}, {fmt.Sprint("cms.incrby k ", step, " 1")}, {fmt.Sprint("topk.add k ", step)},
+		}[kind]
+	},
 	"json": func(r *rand.Rand, step, size int) []string {
 		if step == 0 {
 			return []string{fmt.Sprintf(`json.set k $ {"a":[],"o":{"e%d":0},"s":"","n":1,"t":true}`, earlierWrites)}

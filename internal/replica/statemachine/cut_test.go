@@ -130,6 +130,9 @@ func (b *backedUp) mustEqual(to *backedUp, database uint8, key string) {
 		{"JSON.GET", key},
 		{"BF.DEBUG", key},
 		{"BF.SCANDUMP", key, "1"},
+		{"CF.SCANDUMP", key, "1"},
+		{"CMS.SCANDUMP", key, "1"},
+		{"TOPK.LIST", key, "WITHCOUNT"},
 	}
 	for _, args := range reads {
 		c := words(args...)

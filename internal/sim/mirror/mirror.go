@@ -215,8 +215,11 @@ func describe(p *parts.Part) string {
 		switch p.Type { //nolint:exhaustive // the others have their order in one line
 		case parts.Set:
 			b = fmt.Appendf(b, "%q\n", text)
-		case parts.Bloom:
-			b = fmt.Appendf(b, "%x ", bytes.TrimRight(text, "\x00"))
+		case parts.Bloom, parts.Cuckoo, parts.CountMin, parts.TopK:
+			const pieceNumber = 4 // bytes; a piece with only zeros equals a missing one
+			if text = bytes.TrimRight(text, "\x00"); len(text) > pieceNumber {
+				b = fmt.Appendf(b, "%x ", text)
+			}
 		default:
 			b = fmt.Appendf(b, "%q ", text)
 		}

@@ -38,7 +38,8 @@ export function clock(ms) {
 }
 
 /** @param {string} type in the reply of TYPE */
-export const typeName = (type) => ({ "ReJSON-RL": "JSON", "MBbloom--": "Bloom" })[type] ?? type;
+export const typeName = (type) =>
+  ({ "ReJSON-RL": "JSON", "MBbloom--": "Bloom", MBbloomCF: "Cuckoo", "CMSk-TYPE": "Count-min", "TopK-TYPE": "Top-k" })[type] ?? type;
 
 /** @param {number} position on the ring, in 32 bits */
 export const hex = (position) => position.toString(16).padStart(8, "0");

@@ -39,12 +39,13 @@ export async function showValue(key, db, starts = [""]) {
     turn = (direction) => showValue(key, db, direction === "later" ? [...starts, next] : starts.slice(0, -1));
     /** @type {(id: string, text: string, enabled: boolean) => HTMLElement} */
     const button = (id, text, enabled) => html("button", { "data-id": id, ...(!enabled && { disabled: "" }) }, text);
-    const isFilter = typeName(type) === "Bloom";
+    const noun = { Bloom: "filter", Cuckoo: "filter", "Count-min": "sketch", "Top-k": "list" }[typeName(type)];
+    const isFilter = noun !== undefined;
     const inBytes = type === "string" || isFilter || columns.length === 0;
     content = nodes ? [note("JSON"), html("div", { class: "scroll", tabindex: 0 }, tree(nodes, where, true))] : [
-      note(`${isFilter ? "Bloom filter" : type}, ${plural(length, inBytes ? "byte" : "element")}`),
+      note(`${isFilter ? `${typeName(type)} ${noun}` : type}, ${plural(length, inBytes ? "byte" : "element")}`),
       html("div", { class: "scroll", tabindex: 0 }, groups && groupTable(groups),
-        table(columns, rows.map((row) => (isFilter ? [row[0], row[1] === "none" ? row[1] : count(Number(row[1]))] : row.map(code))))),
+        table(columns, rows.map((row) => (isFilter ? [row[0], /^\d+$/.test(row[1]) ? count(Number(row[1])) : row[1]] : row.map(code))))),
       (starts.length > 1 || next !== "") && html("div", { class: "row" }, button("earlier", "Previous", starts.length > 1), button("later", "Next", next !== ""),
         html("span", { class: "quiet", role: "status" }, `Page ${starts.length}: ${plural(rows.length, "element")}`)),
     ];

@@ -9,8 +9,9 @@ import (
 
 // format3Shapes lists the commands that Config.Format3 adds to each group.
 var format3Shapes = map[string][]shape{
-	"bloom": filterShapes,
-	"json":  documentShapes,
+	"bloom":     filterShapes,
+	"json":      documentShapes,
+	SketchGroup: sketchShapes,
 	"": append([]shape{
 		{"set", 6, []part{key, likely}},
 		{"set", 8, []part{key, likely, comparison, words(1, "keepttl"), maybe(lifetime)}},

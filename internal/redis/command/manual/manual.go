@@ -39,6 +39,9 @@ var typeSections = []section{
 	{"hyperloglog", "HyperLogLogs"},
 	{"bitmap", "Bitmaps"},
 	{"bf", "Bloom filters"},
+	{"cf", "Cuckoo filters"},
+	{"cms", "Count-min sketches"},
+	{"topk", "Top-k lists"},
 }
 
 // otherSections follow typeSections. The page describes each of their commands, because its meaning in a cluster is not obvious.

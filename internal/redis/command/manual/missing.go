@@ -28,8 +28,8 @@ var missing = []struct{ reason, commands string }{
 
 // missingOfRedis8 follows the table of missing commands.
 const missingOfRedis8 = `
-Of Redis 8, Quord does not offer vector sets, arrays and time series, nor the sketches besides Bloom filters: CF.*, CMS.*,
-TOPK.* and TDIGEST.*. [Search](search.md) names the parts of FT.* that it lacks. In the place of HOTKEYS, ` + "`quord status`" + ` names the hot keys.
+Of Redis 8, Quord does not offer vector sets, arrays, time series, TDIGEST.*, CF.COMPACT and CF.DEBUG.
+[Search](search.md) names the parts of FT.* that it lacks. In the place of HOTKEYS, ` + "`quord status`" + ` names the hot keys.
 `
 
 // Missing reports whether doc/commands.md gives a reason why Quord lacks a command of Redis.

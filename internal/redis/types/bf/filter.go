@@ -1,80 +1,32 @@
 package bf
 
 import (
-	"encoding/binary"
-	"fmt"
-
-	"github.com/quorddb/quord/internal/base/codec"
 	"github.com/quorddb/quord/internal/redis/bloom"
 	"github.com/quorddb/quord/internal/redis/eval"
-	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/redis/sketch"
+	"github.com/quorddb/quord/internal/redis/types/sparse"
 )
 
-const (
-	errNotFound = "ERR not found"
-	errFull     = "ERR non scaling filter is full"
-)
-
-// probeWork is the work (see eval.View.Spend) of finding a bit in a piece that is in memory.
-const probeWork = 32
-
-// maxProbes bounds the bits that a command tests and sets, because eval.View.Spend does not bound a write. It grows with the memory of a
-// command (eval.Growing). Fetching a piece counts as fetchProbes.
-const maxProbes, fetchProbes = 1 << 24, 16
+const errFull = "ERR non scaling filter is full"
 
 // filter is the Bloom filter of a key while a command uses it.
 type filter struct {
-	bloom.Filter
-	view   eval.View
-	key    []byte
-	record record.Record
-	pieces pieces
-	// changed is set if the filter is new, or has a new item.
-	changed bool
-	// probes counts the bits that were tested or set.
-	probes int
+	*sparse.Value
+	*bloom.Filter
 }
 
-// open returns the filter at key. problem is errNotFound or eval.ErrWrongType if there is none.
+// open returns the filter at key, or nil and the problem of sparse.Open.
 func open(v eval.View, key []byte) (f *filter, problem string) {
-	r, found := v.Get(key)
-	switch {
-	case !found:
-		return nil, errNotFound
-	case r.Kind != record.Bloom:
-		return nil, eval.ErrWrongType
+	value, problem := sparse.Open(v, sketch.Bloom, key)
+	if problem != "" {
+		return nil, problem
 	}
-	return filterOf(v, key, r), ""
-}
-
-// filterOf returns the filter in r, which is the record of key.
-func filterOf(v eval.View, key []byte, r record.Record) *filter {
-	in := codec.NewReader(r.Value)
-	_, stored := in.Uvarint(), in.Uvarint()
-	shape, err := bloom.ParseHeader(in.Rest())
-	if err != nil {
-		panic("bf: a stored header is invalid")
-	}
-	return newFilter(v, key, r, shape, stored)
-}
-
-// create returns a filter whose bytes are all 0, for a key that does not exist.
-func create(v eval.View, key []byte, shape bloom.Filter) *filter {
-	f := newFilter(v, key, record.Record{Kind: record.Bloom, Elements: v.NewElements(key)}, shape, 0)
-	f.changed = true
-	return f
-}
-
-func newFilter(v eval.View, key []byte, r record.Record, shape bloom.Filter, stored uint64) *filter {
-	return &filter{
-		Filter: shape, view: v, key: key, record: r,
-		pieces: pieces{view: v, elements: v.Elements(r.Elements), stored: stored, loaded: map[uint64]*piece{}},
-	}
+	return &filter{value, value.Shape.(*bloom.Filter)}, "" //nolint:forcetypeassert // the kind decides it
 }
 
 // hash returns the hash of an item, and counts its work.
 func (f *filter) hash(item []byte) bloom.Hash {
-	f.view.Spend(len(item))
+	f.View().Spend(len(item))
 	return bloom.HashOf(item)
 }
 
@@ -86,30 +38,12 @@ func (f *filter) contains(h bloom.Hash) (found bool) {
 		start -= 8 * l.Bytes
 		found = true
 		for n := uint32(0); n < l.Hashes && found; n++ {
-			found = f.pieces.has(start + l.Bit(h, n))
+			found = f.HasBit(start + l.Bit(h, n))
 			probes++
 		}
 	}
-	f.count(probes)
+	f.Probed(probes)
 	return found
-}
-
-func (f *filter) count(probes int) {
-	f.probes += probes
-	f.view.Spend(probes * probeWork)
-}
-
-// exhausted returns the error text if the command may not begin another item. It must not save the filter then.
-func (f *filter) exhausted() (problem string) {
-	probes := f.probes + fetchProbes*f.pieces.fetched
-	if probes <= maxProbes {
-		return ""
-	}
-	most, named := eval.Growing(f.view, maxProbes)
-	if probes <= most {
-		return ""
-	}
-	return named(fmt.Sprintf("ERR the items need more than %d probes of the filter", most)) + "; send fewer items at once"
 }
 
 // add adds an item, unless the filter seems to have it. problem is the error text if the filter has no room for it.
@@ -123,28 +57,16 @@ func (f *filter) add(item []byte) (added bool, problem string) {
 			return false, errFull
 		}
 		if err := f.Grow(); err != nil {
-			return false, problemOf(err, "ERR problem inserting into filter")
+			return false, sparse.ProblemOf(err, "ERR problem inserting into filter")
 		}
 	}
 	l := f.Last()
 	start := 8 * (f.Bytes() - l.Bytes)
 	for n := range l.Hashes {
-		f.pieces.set(start + l.Bit(h, n))
+		f.SetBit(start + l.Bit(h, n))
 	}
-	f.count(int(l.Hashes))
+	f.Probed(int(l.Hashes))
 	l.Items++
-	f.changed = true
+	f.Changed = true
 	return true, ""
-}
-
-// save stores the changes, if there are any. The key keeps its expiry.
-func (f *filter) save() {
-	if !f.changed && len(f.pieces.changed) == 0 {
-		return
-	}
-	f.pieces.save()
-	f.record.Value = f.AppendHeader(binary.AppendUvarint(binary.AppendUvarint(nil, f.Bytes()), f.pieces.stored))
-	f.record.Version = 0
-	f.view.Stamp(record.KeyEdited, f.key, nil)
-	f.view.Put(f.key, f.record)
 }

@@ -6,13 +6,14 @@ import (
 
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/redis/types/sparse"
 )
 
 func evalCard(v eval.View, args [][]byte, out []byte) []byte {
 	switch f, problem := open(v, args[1]); problem {
 	case "":
 		return resp.AppendInt(out, int64(f.Items()))
-	case errNotFound:
+	case sparse.ErrNotFound:
 		return resp.AppendInt(out, 0)
 	default:
 		return resp.AppendError(out, problem)

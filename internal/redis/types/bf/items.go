@@ -6,6 +6,8 @@ import (
 	"github.com/quorddb/quord/internal/redis/bloom"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/redis/sketch"
+	"github.com/quorddb/quord/internal/redis/types/sparse"
 )
 
 // The bounds of the options, which are those of Redis. A higher rate than maxRate counts as that.
@@ -28,9 +30,9 @@ func (o *options) validExpansion() bool { return o.expansion >= 0 && o.expansion
 func (o *options) create(v eval.View, key []byte) (f *filter, problem string) {
 	shape, err := bloom.New(uint64(o.capacity), min(o.rate, maxRate), uint32(o.expansion), !o.fixed && o.expansion > 0)
 	if err != nil {
-		return nil, problemOf(err, "ERR could not create filter")
+		return nil, sparse.ProblemOf(err, "ERR could not create filter")
 	}
-	return create(v, key, shape), ""
+	return &filter{sparse.Create(v, sketch.Bloom, key, &shape), &shape}, ""
 }
 
 // parseReserve parses the arguments of BF.RESERVE after the key. Like Redis, it ignores unknown words.
@@ -85,13 +87,13 @@ func evalReserve(v eval.View, args [][]byte, out []byte) []byte {
 	switch problem {
 	case "":
 		problem = "ERR item exists"
-	case errNotFound:
+	case sparse.ErrNotFound:
 		f, problem = o.create(v, args[1])
 	}
 	if problem != "" {
 		return resp.AppendError(out, problem)
 	}
-	f.save()
+	f.Save()
 	return resp.AppendOK(out)
 }
 
@@ -141,7 +143,7 @@ func parseInsert(words [][]byte) (in insertion, problem string) {
 // whose reply is that of the command.
 func (in *insertion) run(v eval.View, key []byte, header func([]byte, int) []byte, out []byte) []byte {
 	f, problem := open(v, key)
-	if problem == errNotFound && !in.noCreate {
+	if problem == sparse.ErrNotFound && !in.noCreate {
 		f, problem = in.create(v, key)
 	}
 	if problem != "" {
@@ -149,32 +151,21 @@ func (in *insertion) run(v eval.View, key []byte, header func([]byte, int) []byt
 	}
 	c := eval.Collect(v, out)
 	for ; c.N < len(in.items) && problem != errFull; c.N++ {
-		if problem := f.exhausted(); problem != "" {
+		if problem := f.Exhausted(); problem != "" {
 			return resp.AppendError(out, problem)
 		}
 		var added bool
 		if added, problem = f.add(in.items[c.N]); problem == "" {
-			c.Out = appendAnswer(v, c.Out, added)
+			c.Out = sparse.AppendAnswer(v, c.Out, added)
 		} else {
 			c.Out = resp.AppendError(c.Out, problem)
 		}
 	}
-	f.save()
+	f.Save()
 	if header == nil {
 		return c.Out
 	}
 	return c.End(header)
-}
-
-// appendAnswer appends a boolean, which is an integer in RESP2.
-func appendAnswer(v eval.View, out []byte, yes bool) []byte {
-	switch {
-	case v.RESP3():
-		return resp.AppendBool(out, yes)
-	case yes:
-		return resp.AppendInt(out, 1)
-	}
-	return resp.AppendInt(out, 0)
 }
 
 func evalAdd(v eval.View, args [][]byte, out []byte) []byte {
@@ -199,11 +190,11 @@ func appendExists(v eval.View, args [][]byte, out []byte, start int) []byte {
 	f, _ := open(v, args[1])
 	for _, item := range args[2:] {
 		if f != nil {
-			if problem := f.exhausted(); problem != "" {
+			if problem := f.Exhausted(); problem != "" {
 				return resp.AppendError(out[:start], problem)
 			}
 		}
-		out = appendAnswer(v, out, f != nil && f.contains(f.hash(item)))
+		out = sparse.AppendAnswer(v, out, f != nil && f.contains(f.hash(item)))
 	}
 	return out
 }
