@@ -34,10 +34,10 @@ func (t Type) family() Type {
 	return t
 }
 
-// notCopied returns the reason for a key whose type, or whose encoding of that type, Quord lacks.
+// notCopied returns the error for a value that Quord cannot read.
 func (t Type) notCopied() error { return fmt.Errorf("the type %s cannot be copied", t) }
 
-// refuseForeign refuses a sketch whose payload has an encoding that only Redis reads.
+// refuseForeign refuses a sketch if only Redis can read its payload.
 func (k *Key) refuseForeign() {
 	if kind := k.Type.sketch(); kind.IsOwn() && rdb.ModuleKindOf([]byte(k.Elements[0])) != kind.Payload {
 		k.Elements, k.Refused = nil, k.Type.notCopied()

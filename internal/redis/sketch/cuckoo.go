@@ -15,7 +15,7 @@ type CuckooShape struct {
 	// The first of the Layers has Buckets, and each further one has Expansion times as many as the one before. Both are powers of two.
 	// With the Expansion 0, the filter does not grow.
 	Buckets, Expansion, Layers uint64
-	// BucketSize is the number of fingerprints in a bucket. Iterations bounds those that move for a new one.
+	// BucketSize is the number of fingerprints in a bucket. Iterations bounds the moves that make room for an item.
 	BucketSize, Iterations uint64
 	// Items counts the present items, and Deleted the former ones.
 	Items, Deleted uint64

@@ -111,6 +111,7 @@ func hasRecords(t *testing.T, store kv.Reader) (found bool) {
 
 // rare holds writes that the generator lacks, or seldom makes succeed.
 var rare = []string{
+	"cms.initbydim counts 9 2", "cms.loadchunk counts 3 ab",
 	"_clearall", "quord.put a 1", "quord.del a", "set a 1", "delifeq a 1", "set a 1", "_swap 0 1", "_clear", "flushall", "set a 1", "swapdb 0 2", "flushdb",
 	"xadd s idmp p m * f v", "xadd s idmp p m * f v", "xadd s 99999999999999-1 f v", "xidmprecord s p n 99999999999999-1", "xcfgset s idmp-maxsize 5",
 	"xgroup create s g 0", "xgroup createconsumer s g z", "xgroup delconsumer s g z", "xreadgroup group g c streams s >", "xnack s g fail ids 1 99999999999999-1", "xclaim s g d 0 99999999999999-1 idle 5",

@@ -12,7 +12,7 @@ import (
 // entry is an item in the heap. Its name begins at a position among the names.
 type entry struct{ fingerprint, count, position, length uint32 }
 
-// decode returns the entry at the start of b. Its name lies within the room, whatever bytes a client has loaded.
+// decode returns the entry at the start of b. A client may have loaded any bytes, so decode cuts the name at the end of the room.
 func (l list) decode(b []byte) entry {
 	number := binary.LittleEndian.Uint32
 	position := min(number(b[8:]), uint32(l.Room))
