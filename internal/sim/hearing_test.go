@@ -107,3 +107,24 @@ func TestAConsumerThatPollsIsNotIdle(t *testing.T) {
 		t.Errorf("100 polls in ten seconds take %d entries", entries)
 	}
 }
+
+// A worker that waits for three elements holds up no other one. It is woken at once, even if its list gets shorter in bytes.
+func TestAMoveWaitsForEnoughElements(t *testing.T) {
+	w := threeNodes(t, 1, 4)
+	m := w.machines[1]
+	var pop *Call
+	w.after(100*ms, func() { m.Ask("RPUSH", "{a}q", "first", strings.Repeat("long", 20)) })
+	w.after(200*ms, func() {
+		args := strings.Fields("BLPOP {a}q 1")
+		pop = m.call(new(Call), args, func(client *fanout.Client) ([]byte, error) {
+			client.Database = DatabaseOf(args[1])
+			return (&blocking.Taker{ServedAtOnce: true}).Take(client, plainSession{}, toBytes(args), sec)
+		})
+	})
+	w.after(300*ms, func() { m.Ask("RPUSH", "{a}new", "1", "2", "3") })
+	w.after(2*sec, func() { m.Ask("RENAME", "{a}new", "{a}q") })
+	took, err := takeWith(new(blocking.Taker), w.machines[2], 0, "BLMOVEM {a}q b LEFT RIGHT 0 EXACTLY 3 BULK")
+	if err != nil || took < 2*sec || took > 2500*ms || !strings.HasSuffix(pop.Reply(), bulk("first")) {
+		t.Errorf("the move ends after %v with %v, and the pop with %q", took, err, pop.Reply())
+	}
+}

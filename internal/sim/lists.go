@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/anishathalye/porcupine"
+
+	"github.com/quorddb/quord/internal/base/format"
 )
 
 // Clients use lists in pairs: both keys are in one slot, so that elements can move between them. Each element is pushed once.
@@ -17,6 +19,8 @@ const (
 	// longElements is the share of long elements, as one in so many. A list of several long ones has its elements under keys of
 	// their own (package collection).
 	longElements = 4
+	// movePair ends the arguments of a move that is sent as LMOVEM.
+	movePair = " EXACTLY 2 OBO"
 )
 
 func (c *client) drawList(n int, value func() string) op {
@@ -37,6 +41,9 @@ func (c *client) drawList(n int, value func() string) op {
 		o.verb = lpop + verb(c.chance.IntN(2))
 	case n < 90:
 		o.verb, o.arg = lmove, [...]string{"LEFT LEFT", "LEFT RIGHT", "RIGHT LEFT", "RIGHT RIGHT"}[c.chance.IntN(4)]
+		if n >= 87 && c.l.w.settings().Has(format.Commands6) {
+			o.arg += movePair
+		}
 	default:
 		return op{verb: blpop}
 	}
@@ -57,6 +64,9 @@ func (o *op) listCommand(key string) []string {
 	case rpop:
 		return []string{"RPOP", this}
 	case lmove:
+		if strings.HasSuffix(o.arg, movePair) {
+			return append([]string{"LMOVEM", this, other}, strings.Fields(o.arg)...)
+		}
 		return append([]string{"LMOVE", this, other}, strings.Fields(o.arg)...)
 	case blpop:
 		return []string{"BLPOP", key, partner(key), "0"}
@@ -92,6 +102,10 @@ func stepLists(s listState, o *op) (bool, listState) {
 		want = fmt.Sprintf(":%d\r\n", strings.Count(*this, " "))
 	case lpop, rpop, lmove:
 		from, to, _ := strings.Cut(o.arg, " ")
+		if end, isPair := strings.CutSuffix(to, movePair); isPair {
+			want = moveTwo(this, other, from == "LEFT", end == "LEFT")
+			break
+		}
 		e := pop(this, o.verb == lpop || from == "LEFT")
 		if e == "" {
 			want = "_\r\n"
@@ -114,6 +128,20 @@ func stepLists(s listState, o *op) (bool, listState) {
 		return !o.known || strings.HasSuffix(key, "ab"[i:i+1]) && popped == bulk(e), s
 	}
 	return !o.known || o.reply == want, s
+}
+
+// moveTwo moves two elements one by one, or none, and returns the reply of LMOVEM.
+func moveTwo(from, to *string, fromLeft, toLeft bool) (reply string) {
+	if strings.Count(*from, " ") < 2 {
+		return noData
+	}
+	first, second := pop(from, fromLeft), pop(from, fromLeft)
+	push(to, first, toLeft)
+	push(to, second, toLeft)
+	if toLeft {
+		first, second = second, first
+	}
+	return "*2\r\n" + bulk(first) + bulk(second)
 }
 
 func bulk(text string) string { return fmt.Sprintf("$%d\r\n%s\r\n", len(text), text) }

@@ -93,6 +93,8 @@ var inputs = []family{
 		BLMPOP 1 1 a<k> LEFT ; RPUSH a<k> <10B>
 		LMOVE a<k> a<k> LEFT RIGHT
 		BLMOVE a<k> a<k> LEFT RIGHT 1
+		LMOVEM a<k> a<k> LEFT RIGHT COUNT 5 BULK
+		BLMOVEM a<k> a<k> LEFT RIGHT 1 COUNT 5 OBO
 		RPOPLPUSH a<k> a<k>
 		BRPOPLPUSH a<k> a<k> 1
 		LINSERT a<k> BEFORE element<e> new ; LREM a<k> 1 new
@@ -113,6 +115,8 @@ var inputs = []family{
 		SMOVE a<k> b<k> member<e> ; SMOVE b<k> a<k> member<e>
 		SINTER a<k> b<k>
 		SINTERCARD 2 a<k> b<k>
+		SUNIONCARD 2 a<k> b<k>
+		SDIFFCARD 2 a<k> b<k>
 		SINTERSTORE c<k> a<k> b<k>
 		SUNION a<k> b<k>
 		SUNIONSTORE c<k> a<k> b<k>

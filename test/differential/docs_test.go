@@ -16,7 +16,7 @@ var newerDocs = []string{
 	"client|kill", "client|list", "command|getkeys", "config|get", "set", "psubscribe", "lcs", "pfmerge", "zrank", "zrevrank",
 	"geohash", "geopos", "georadius", "georadiusbymember", "xadd", "xclaim", "xsetid", "xinfo|consumers", "xinfo|stream",
 	"xgroup|create", "xgroup|createconsumer", "xgroup|delconsumer", "xgroup|destroy", "xgroup|setid", "bgsave", "bitop", "hscan", "zscan",
-	"xtrim", "xreadgroup", "zunion", "zinter", "zunionstore", "zinterstore", "geosearch", "geosearchstore",
+	"xtrim", "xread", "xreadgroup", "zunion", "zinter", "zunionstore", "zinterstore", "geosearch", "geosearchstore",
 }
 
 // Tools that complete commands or generate clients read the syntax of each command from COMMAND DOCS.

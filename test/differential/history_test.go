@@ -79,7 +79,7 @@ func compareReplay(t *testing.T, redis *Redis, groups []string, takes func(reque
 	must(t, quord, "QUORD.SETTING history 1h")
 	cursor := string(parsed(t, do(t, quord, "QUORD.CHANGES", "$")).Elems[0].Text)
 	for _, group := range groups {
-		s := gen.New(gen.Config{Seed: *seed, Group: group, Now: time.Now().UnixMilli(), MaxValue: 10_000, Valkey: true, Format2: true, Format3: true})
+		s := gen.New(gen.Config{Seed: *seed, Group: group, Now: time.Now().UnixMilli(), MaxValue: 10_000, Valkey: true, Format2: true, Format3: true, Commands6: true})
 		for range 8 {
 			for range *commands / 60 {
 				if c := request.NewCommand(s.Next()...); c.Spec != nil && c.Spec.IsWrite() && takes(c) {

@@ -322,7 +322,7 @@ func (r *replay) apply(ctx context.Context, database int, args [][]byte) error {
 var separate = map[string]bool{"del": true, "unlink": true, "mset": true, "json.mset": true}
 
 // writtenKeys has the positions of the keys that some commands of newer servers write. Quord lacks these commands.
-var writtenKeys = map[string][]int{"bitroarop": {2}, "lmovem": {1, 2}, "zmove": {1, 2}, "zmovemember": {1, 2}}
+var writtenKeys = map[string][]int{"bitroarop": {2}, "zmove": {1, 2}, "zmovemember": {1, 2}}
 
 // keysOf returns the keys of a command. That of an unknown one, such as that of a module, is taken to be its first argument, unless
 // writtenKeys has the command.

@@ -30,6 +30,8 @@ func TestCommandsThatWait(t *testing.T) {
 		{"BLPOP none q 5", "RPUSH q a b", `["q" "a"]`},
 		{"BRPOP none q 5", "RPUSH q a b", `["q" "b"]`},
 		{"BLMOVE q r LEFT RIGHT 5", "RPUSH q a b", `"a"`},
+		{"BLMOVEM q r LEFT LEFT 5 EXACTLY 2 OBO", "RPUSH q a b c", `["b" "a"]`},
+		{"XREAD MAXCOUNT 1 MAXSIZE 1 BLOCK 5000 STREAMS q q $ $", "XADD q 1-1 f v", `[["q" [["1-1" ["f" "v"]]]]]`},
 		{"BRPOPLPUSH q r 5", "RPUSH q a b", `"b"`},
 		{"BLMPOP 5 2 none q LEFT COUNT 3", "RPUSH q a b", `["q" ["a" "b"]]`},
 		{"BZPOPMIN none q 5", "ZADD q 1 a 2 b", `["q" "a" "1"]`},

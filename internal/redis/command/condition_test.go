@@ -29,6 +29,7 @@ func TestConditionsAgreeWithTheirCommands(t *testing.T) {
 			changes: []string{"RPUSH k a", "LPOP k", "ZADD k 1 a", "ZPOPMIN k", "DEL k", "SET k v", "SET other v"},
 			waiting: []string{
 				"BLPOP none k 0", "BRPOP k 0", "BLMOVE k other LEFT RIGHT 0", "BRPOPLPUSH k other 0", "BLMPOP 0 2 none k LEFT",
+				"BLMOVEM k other LEFT RIGHT 0 COUNT 2 OBO", "BLMOVEM k other LEFT RIGHT 0 EXACTLY 2 BULK",
 				"BZPOPMIN none k 0", "BZPOPMAX k 0", "BZMPOP 0 1 k MIN COUNT 2",
 			},
 		},

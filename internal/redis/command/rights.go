@@ -22,7 +22,7 @@ const absent = `failover psync replconf replicaof slaveof sync restore-asking mi
 	cluster|syncslots cluster|countkeysinslot cluster|getkeysinslot cluster|slot-stats`
 
 // ofRedis8 are the patterns of the further commands and categories of Redis 8, and of the modules that come with it.
-const ofRedis8 = `gcra sflush trimslots cluster|migration lmovem blmovem sunioncard sdiffcard
+const ofRedis8 = `gcra sflush trimslots cluster|migration
 	hotkeys hotkeys|* himport himport|* backup backup|*
 	arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget armset arnext arop arring arscan arseek arset
 	vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim

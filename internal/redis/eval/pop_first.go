@@ -4,7 +4,7 @@ import "github.com/quorddb/quord/internal/redis/resp"
 
 const (
 	ErrKeyCount  = "ERR numkeys should be greater than 0"
-	errPopCount  = "ERR count should be greater than 0"
+	ErrPopCount  = "ERR count should be greater than 0"
 	ErrLimitSign = "ERR LIMIT can't be negative"
 )
 
@@ -40,7 +40,7 @@ func (p *PopFirst) Parse(words [][]byte, near, far string) (problem string) {
 	n, ok = resp.ParseInt(words[1])
 	switch {
 	case !ok || n < 1:
-		return errPopCount
+		return ErrPopCount
 	case len(words) > 2:
 		return ErrSyntax
 	}

@@ -54,6 +54,7 @@ var chosen = []struct {
 	{poppedSeveral("left", "LPOP", "RPOP"), `lmpop blmpop`},
 	{poppedSeveral("min", "ZPOPMIN", "ZPOPMAX"), `zmpop bzmpop`},
 	{form{after: (*call).elementMoved}, `lmove blmove`},
+	{form{after: (*call).elementsMoved}, `lmovem blmovem`},
 	{form{after: func(c *call) { c.moveElement("RPOP", "LPUSH") }}, `rpoplpush brpoplpush`},
 	{form{after: (*call).membersPopped}, `spop`},
 	{form{after: (*call).memberMoved}, `smove`},

@@ -116,16 +116,45 @@ func poppedSeveral(near, atNear, atFar string) form {
 	}}
 }
 
-// elementMoved records LMOVE.
-func (c *call) elementMoved() {
-	pop, push := "RPOP", "RPUSH"
+// ends returns the commands for the two ends in the arguments of LMOVE or LMOVEM.
+func (c *call) ends() (pop, push string) {
+	pop, push = "RPOP", "RPUSH"
 	if eval.EqualFold(c.args[3], "left") {
 		pop = "LPOP"
 	}
 	if eval.EqualFold(c.args[4], "left") {
 		push = "LPUSH"
 	}
-	c.moveElement(pop, push)
+	return pop, push
+}
+
+// elementMoved records LMOVE.
+func (c *call) elementMoved() { c.moveElement(c.ends()) }
+
+// elementsMoved records LMOVEM like moveElement. But at one end of one list, the pop has to come first. It may delete the list, so the
+// expiry follows.
+func (c *call) elementsMoved() {
+	pop, push := c.ends()
+	n, rest, _ := resp.Elements(c.reply) // the evaluation has built it
+	values := make([][]byte, n)
+	for i := range values {
+		values[i], rest, _ = resp.BulkAt(rest) // as above
+	}
+	if push == "LPUSH" {
+		slices.Reverse(values)
+	}
+	inPlace := bytes.Equal(c.args[1], c.args[2]) && bytes.EqualFold(c.args[3], c.args[4])
+	if inPlace {
+		c.add(pop, c.args[1], number(int64(n)))
+	}
+	for some := range slices.Chunk(values, maxListed) {
+		c.emitList(c.database, push, c.args[2:3], some)
+	}
+	if inPlace {
+		c.expiry()
+	} else {
+		c.add(pop, c.args[1], number(int64(n)))
+	}
 }
 
 // moveElement records the push first, so that a list which rotates its only element keeps its expiry.

@@ -48,7 +48,7 @@ func TestReplicasStoreTheSame(t *testing.T) {
 		group := rapid.SampledFrom(slices.Concat(gen.Groups(), gen.ModuleGroups(), []string{""})).Draw(t, "group")
 		now := int64(someTime)
 		commands := gen.New(gen.Config{
-			Seed: rapid.Uint64().Draw(t, "seed"), Now: now, MaxValue: 4096, Valkey: true, Format2: true, Format3: true, Group: group, Large: rapid.Bool().Draw(t, "large"),
+			Seed: rapid.Uint64().Draw(t, "seed"), Now: now, MaxValue: 4096, Valkey: true, Format2: true, Format3: true, Commands6: true, Group: group, Large: rapid.Bool().Draw(t, "large"),
 		})
 		single, batched := newPart(t), newPart(t)
 		for number := range uint64(150) {

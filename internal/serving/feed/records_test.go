@@ -201,7 +201,7 @@ func TestReplayedCommandsGiveEqualKeys(t *testing.T) {
 		}
 		write(request.NewCommand([]byte("_function"), []byte("load"), []byte(gen.Library)))
 		sequence := gen.New(gen.Config{
-			Seed: uint64(i), Keys: 4, Group: group, Now: start, MaxValue: 100_000, Valkey: true, Format2: true, Format3: true, Databases: true,
+			Seed: uint64(i), Keys: 4, Group: group, Now: start, MaxValue: 100_000, Valkey: true, Format2: true, Format3: true, Commands6: true, Databases: true,
 		})
 		for range generated {
 			if s.now += chance.Int64N(10); chance.IntN(100) == 0 {
@@ -263,6 +263,10 @@ func TestForms(t *testing.T) {
 		{"hincrby h f 2", "HSET h f 2"},
 		{"rpush l a", "RPUSH l a"},
 		{"lmove l m left right", "RPUSH m a; LPOP l"},
+		{"rpush m b c", "RPUSH m b c"},
+		{"lmovem m l right left count 2 bulk", "LPUSH l c b; RPOP m 2"},
+		{"pexpireat l 1900000000000", "PEXPIREAT l 1900000000000"},
+		{"lmovem l l left left count 9 obo", "LPOP l 2; LPUSH l b c; PEXPIREAT l 1900000000000"},
 		{"eval redis.call('set','u',1);redis.call('hset','h','g',1) 0", "SET u 1; HSET h g 1"},
 		{"eval redis.call('set','u',2);while(1)do(function()end)();end 0", ""},
 	} {

@@ -41,6 +41,8 @@ type Config struct {
 	Format3 bool
 	// Without leaves out these commands, but for the options that Format2 and Format3 add.
 	Without []string
+	// Commands6 adds the commands and options of Redis 8.10.
+	Commands6 bool
 	// Databases adds SELECT, so that the sequence uses several databases.
 	Databases bool
 	// Group selects the commands of one type; see Groups and ModuleGroups. Some commands on all types, and some on strings, are among them. Empty
@@ -80,6 +82,9 @@ func New(cfg Config) *Sequence {
 		all = slices.Concat(groups[cfg.Group], common())
 	}
 	all = slices.DeleteFunc(slices.Clone(all), func(s shape) bool { return slices.Contains(cfg.Without, s.name) })
+	if cfg.Commands6 {
+		all = slices.Concat(all, commands6Shapes[cfg.Group])
+	}
 	if cfg.Valkey {
 		all = slices.Concat(all, valkeyShapes[cfg.Group])
 	}
@@ -177,7 +182,7 @@ func (s *Sequence) spoil(args [][]byte) [][]byte {
 			return append(args, []byte("extra"))
 		}
 		return args[:last]
-	case "blpop", "brpop", "blmove", "brpoplpush", "blmpop", "bzpopmin", "bzpopmax", "bzmpop", "xread", "xreadgroup":
+	case "blpop", "brpop", "blmove", "blmovem", "brpoplpush", "blmpop", "bzpopmin", "bzpopmax", "bzmpop", "xread", "xreadgroup":
 		return args // another timeout could be 0, which means forever
 	case "bitop": // a further argument would be a key without the tag, and a swapped one too
 		return args[:last]

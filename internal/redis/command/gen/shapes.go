@@ -269,6 +269,7 @@ func Commands() []string {
 	var names []string
 	all := slices.Concat(slices.AppendSeq(slices.Collect(maps.Values(groups)), maps.Values(format2Shapes))...)
 	all = slices.Concat(slices.AppendSeq([][]shape{all}, maps.Values(format3Shapes))...)
+	all = slices.Concat(slices.AppendSeq([][]shape{all}, maps.Values(commands6Shapes))...)
 	for _, shape := range slices.Concat(shapes, slices.Concat(slices.Collect(maps.Values(valkeyShapes))...), all) {
 		if !slices.Contains(names, shape.name) {
 			names = append(names, shape.name)

@@ -1,12 +1,19 @@
 package list
 
-import "github.com/quorddb/quord/internal/redis/eval"
+import (
+	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/redis/eval"
+)
 
 const perDistance = "O(N) where N is the number of elements up to the match."
 
 var (
 	elementArg = eval.Argument{Name: "element", Type: "string"}
 	indexArg   = eval.Argument{Name: "index", Type: "integer"}
+	howManyArg = eval.Argument{Name: "how-many", Type: "block", Optional: true, Arguments: []eval.Argument{
+		{Name: "selector", Type: "oneof", Arguments: []eval.Argument{eval.After("COUNT", eval.CountArg), eval.After("EXACTLY", eval.Argument{Name: "exactly", Type: "integer"})}},
+		{Name: "ordering", Type: "oneof", Arguments: []eval.Argument{eval.Word("OBO"), eval.Word("BULK")}},
+	}}
 )
 
 // endOf returns an argument that names an end of a list.
@@ -103,6 +110,11 @@ var listCommands = []eval.Spec{
 		Arguments: []eval.Argument{eval.SourceArg, eval.TargetArg, endOf("wherefrom"), endOf("whereto")}, Scope: eval.SeveralRecords, Eval: evalLMove,
 	},
 	{
+		Name: "lmovem", Summary: "Moves several elements from one list to another.", Since: "8.10.0", Complexity: eval.PerElement, Format: format.Commands6.Since,
+		Arity: -5, Flags: eval.Write | eval.DenyOOM, First: 1, Last: 2, Step: 1, KeyFlags: "RW access delete", OtherKeyFlags: "RW insert",
+		Arguments: []eval.Argument{eval.SourceArg, eval.TargetArg, endOf("wherefrom"), endOf("whereto"), howManyArg}, Scope: eval.SeveralRecords, Eval: evalLMoveM,
+	},
+	{
 		Name: "rpoplpush", Summary: "Moves an element from the right end of a list to the left end of another.", Since: "1.2.0",
 		Complexity: eval.Constant, ReplacedBy: "`LMOVE` with the `RIGHT` and `LEFT` arguments", DeprecatedSince: "6.2.0",
 		Arity: 3, Flags: eval.Write | eval.DenyOOM, First: 1, Last: 2, Step: 1, KeyFlags: "RW access delete", OtherKeyFlags: "RW insert",
@@ -119,6 +131,18 @@ var blockingListCommands = []eval.Spec{
 		Arguments: []eval.Argument{eval.SourceArg, eval.TargetArg, endOf("wherefrom"), endOf("whereto"), eval.TimeoutArg},
 		Scope:     eval.SeveralRecords, Eval: eval.Waits(-1, checkEnds, evalLMove, eval.WithoutLast),
 		Blocking: &eval.Blocking{Timeout: eval.UnlessWrong(checkEnds, eval.SecondsAt(-1)), Question: eval.ElementsOf("list", firstKey)},
+	},
+	{
+		Name: "blmovem", Summary: "Moves several elements from one list to another, and waits until there are enough.", Since: "8.10.0",
+		Complexity: eval.PerElement, Format: format.Commands6.Since,
+		Arity: -6, Flags: eval.Write | eval.DenyOOM | eval.WaitsForData, First: 1, Last: 2, Step: 1, KeyFlags: "RW access delete", OtherKeyFlags: "RW insert",
+		Arguments: []eval.Argument{eval.SourceArg, eval.TargetArg, endOf("wherefrom"), endOf("whereto"), eval.TimeoutArg, howManyArg},
+		Scope:     eval.SeveralRecords, Eval: eval.Waits(moveTimeout, checkMove, evalLMoveM, withoutMoveTimeout),
+		Blocking: &eval.Blocking{Timeout: eval.UnlessWrong(checkMove, eval.SecondsAt(moveTimeout)), Question: portionsOf},
+	},
+	{
+		Name: "_portions", Summary: "Returns how often a number of elements can be taken from a list.", Since: "0.6.0", Complexity: eval.Constant, Format: format.Commands6.Since,
+		Arity: 6, Flags: eval.ReadOnly | eval.Internal, Route: eval.ToWait, First: 4, Last: 4, Step: 1, KeyFlags: "RO", Scope: eval.SeveralRecords, Eval: evalPortions,
 	},
 	{
 		Name: "brpoplpush", Summary: "Moves an element from one list to another, and waits for one if there is none.", Since: "2.2.0", Complexity: eval.Constant,

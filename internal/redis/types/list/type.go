@@ -18,7 +18,8 @@ var Type = eval.Type{
 		{Group: "list", Categories: eval.ListCategory, Specs: blockingListCommands},
 	},
 	Encoding: func(eval.View, []byte, *record.Record) string { return "quicklist" },
-	Dump:     dumpList, Restore: restoreList, NextPart: nextListPart, AddPart: addListPart, Wakes: eval.OnGrowth, Len: listLen,
+	Dump:     dumpList, Restore: restoreList, NextPart: nextListPart, AddPart: addListPart, Len: listLen,
+	Wakes: eval.OnChange, // a list can get more elements and fewer bytes at once, which matters to BLMOVEM
 }
 
 func listLen(v eval.View, key []byte) (int, bool) {

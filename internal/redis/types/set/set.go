@@ -231,7 +231,15 @@ func subtract(sets []collection.Map, fn func(member []byte) bool) {
 	collection.Difference(sets, func(member, _ []byte) bool { return fn(member) })
 }
 
-func evalSInterCard(v eval.View, args [][]byte, out []byte) []byte {
+// counted is an operation whose members are counted.
+type counted struct {
+	each operation
+	// approx allows the option APPROX. The count is exact all the same, because that takes no more memory here.
+	approx bool
+}
+
+// count replies with the number of members in the result of an operation.
+func count(v eval.View, args [][]byte, o counted, out []byte) []byte {
 	keys, ok := resp.ParseInt(args[1])
 	switch {
 	case !ok || keys < 1:
@@ -240,11 +248,15 @@ func evalSInterCard(v eval.View, args [][]byte, out []byte) []byte {
 		return resp.AppendError(out, "ERR Number of keys can't be greater than number of args")
 	}
 	limit := int64(0)
-	for words := args[2+keys:]; len(words) > 0; words = words[2:] {
+	for words := args[2+keys:]; len(words) > 0; words = words[1:] {
+		if o.approx && eval.EqualFold(words[0], "approx") {
+			continue
+		}
 		if len(words) == 1 || !eval.EqualFold(words[0], "limit") {
 			return resp.AppendError(out, eval.ErrSyntax)
 		}
-		limit, ok = resp.ParseInt(words[1])
+		words = words[1:]
+		limit, ok = resp.ParseInt(words[0])
 		if !ok || limit < 0 {
 			return resp.AppendError(out, eval.ErrLimitSign)
 		}
@@ -254,7 +266,7 @@ func evalSInterCard(v eval.View, args [][]byte, out []byte) []byte {
 		return resp.AppendError(out, eval.ErrWrongType)
 	}
 	n := int64(0)
-	intersect(sets, func([]byte) bool {
+	o.each(sets, func([]byte) bool {
 		n++
 		return n != limit
 	})

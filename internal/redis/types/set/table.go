@@ -1,10 +1,16 @@
 package set
 
-import "github.com/quorddb/quord/internal/redis/eval"
+import (
+	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/redis/eval"
+)
 
 const perSets = "O(N) where N is the number of members of all sets."
 
-var storeArg = eval.Argument{Name: "destination", Type: "key"}
+var (
+	storeArg = eval.Argument{Name: "destination", Type: "key"}
+	limitArg = eval.Optional(eval.After("LIMIT", eval.Argument{Name: "limit", Type: "integer"}))
+)
 
 // combination returns the entry of a command that replies with a combination of sets.
 func combination(name, summary string, evaluate eval.Func) eval.Spec {
@@ -29,7 +35,17 @@ var setCommands = []eval.Spec{
 		Name: "sintercard", Summary: "Returns the number of members that several sets have in common.", Since: "7.0.0",
 		Complexity: "O(N*M) where N is the number of members of the smallest set, and M the number of sets.",
 		Arity:      -3, Flags: eval.ReadOnly | eval.MovableKeys, First: 2, Step: 1, Count: 1, KeyFlags: "RO access",
-		Arguments: []eval.Argument{eval.KeyCountArg, eval.KeysArg, eval.Optional(eval.After("LIMIT", eval.Argument{Name: "limit", Type: "integer"}))}, Scope: eval.SeveralRecords, Eval: evalSInterCard,
+		Arguments: []eval.Argument{eval.KeyCountArg, eval.KeysArg, limitArg}, Scope: eval.SeveralRecords, Eval: eval.With(count, counted{each: intersect}),
+	},
+	{
+		Name: "sunioncard", Summary: "Returns the number of members that any of several sets has.", Since: "8.10.0", Complexity: perSets, Format: format.Commands6.Since,
+		Arity: -3, Flags: eval.ReadOnly | eval.MovableKeys, First: 2, Step: 1, Count: 1, KeyFlags: "RO access",
+		Arguments: []eval.Argument{eval.KeyCountArg, eval.KeysArg, eval.Optional(eval.Word("APPROX")), limitArg}, Scope: eval.SeveralRecords, Eval: eval.With(count, counted{each: union, approx: true}),
+	},
+	{
+		Name: "sdiffcard", Summary: "Returns the number of members of a set that others do not have.", Since: "8.10.0", Complexity: perSets, Format: format.Commands6.Since,
+		Arity: -3, Flags: eval.ReadOnly | eval.MovableKeys, First: 2, Step: 1, Count: 1, KeyFlags: "RO access",
+		Arguments: []eval.Argument{eval.KeyCountArg, eval.KeysArg, limitArg}, Scope: eval.SeveralRecords, Eval: eval.With(count, counted{each: subtract}),
 	},
 	{
 		Name: "sadd", Summary: "Adds members to a set.", Since: "1.0.0", Complexity: eval.PerMember,

@@ -11,7 +11,7 @@ import (
 
 // streamRead holds the arguments of XREAD and XREADGROUP.
 type streamRead struct {
-	count           int64 // 0: no limit
+	readLimits
 	group, consumer []byte
 	noAck           bool
 	// claims is set if the consumer also takes the pending entries that are idle for minIdle milliseconds.
@@ -46,6 +46,12 @@ func parseStreamRead(f format.Number, args [][]byte) (o streamRead, problem stri
 				return o, eval.ErrNotInteger
 			}
 			o.count = max(n, 0)
+		case (eval.EqualFold(args[i], "maxcount") || eval.EqualFold(args[i], "maxsize")) && more > 0 && f.Has(format.Commands6):
+			problem = o.parseMax(args[i], args[i+1])
+			if problem != "" {
+				return o, problem
+			}
+			i++
 		case eval.EqualFold(args[i], "streams") && more > 0:
 			if more%2 != 0 {
 				return o, "ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified."
@@ -85,6 +91,8 @@ func parseStreamRead(f format.Number, args [][]byte) (o streamRead, problem stri
 		return o, eval.ErrSyntax
 	case grouped && o.group == nil:
 		return o, "ERR Missing GROUP option for XREADGROUP"
+	case o.maxCount > 0 && o.maxCount < o.count:
+		return o, "ERR MAXCOUNT must be greater than or equal to COUNT"
 	}
 	return o, ""
 }
@@ -122,19 +130,19 @@ func evalXRead(v eval.View, args [][]byte, out []byte) []byte {
 			return resp.AppendError(out, errStreamID)
 		}
 	}
-	r := streamReply{Collector: eval.Collect(v, out), view: v}
+	r := streamReply{Collector: eval.Collect(v, out), readLimits: o.readLimits, view: v}
 	for i := range streams {
 		from, more := after[i].Next()
-		if r.Full || !more || streams[i].Length == 0 || streams[i].Last.Compare(after[i]) <= 0 {
+		if r.complete() || !more || streams[i].Length == 0 || streams[i].Last.Compare(after[i]) <= 0 {
 			continue
 		}
 		r.begin(o.keys[i])
 		streams[i].Range(from, collection.LastStreamID, func(id collection.StreamID, f collection.Fields) bool {
-			return addEntry(&r.Collector, id, f) && int64(r.N) != o.count
+			return addEntry(&r.Collector, id, f) && r.takesMore()
 		})
 		r.endStream(false)
 	}
-	if r.Full && o.block < 0 && o.count == 0 && r.Limit > 0 { // this client may not read on
+	if r.Full && o.block < 0 && o.readLimits == (readLimits{}) && r.Limit > 0 { // this client may not read on
 		return r.End(resp.AppendArray)
 	}
 	return r.end()
@@ -144,8 +152,10 @@ func evalXRead(v eval.View, args [][]byte, out []byte) []byte {
 // lower; consumers read on from the last ID.
 type streamReply struct {
 	eval.Collector
+	readLimits
 	view    eval.View
 	streams int
+	earlier int // number of entries in the streams before the present one
 	at      int // begin of the present stream in out
 	entries int // begin of its entries
 }
@@ -157,7 +167,7 @@ func (r *streamReply) begin(key []byte) {
 		r.Out = resp.AppendArray(r.Out, 2)
 	}
 	r.Out = resp.AppendBulk(r.Out, key)
-	r.entries, r.N = len(r.Out), 0
+	r.entries = len(r.Out)
 }
 
 // endStream ends the entries of a stream. Without any, the stream is left out unless keep is set.
@@ -169,6 +179,7 @@ func (r *streamReply) endStream(keep bool) {
 	var space [32]byte
 	r.Out = slices.Insert(r.Out, r.entries, resp.AppendArray(space[:0], r.N)...)
 	r.streams++
+	r.earlier, r.N = r.earlier+r.N, 0
 }
 
 func (r *streamReply) end() []byte {
@@ -212,10 +223,10 @@ func evalXReadGroup(v eval.View, args [][]byte, out []byte) []byte {
 			return resp.AppendError(out, errStreamID)
 		}
 	}
-	r := streamReply{Collector: eval.Collect(v, out), view: v}
+	r := streamReply{Collector: eval.Collect(v, out), readLimits: o.readLimits, view: v}
 	r.Reply = min(r.Reply, eval.MaxReply) // so the pending entries fit into the memory too, and a backlog is delivered in portions
 	for i, key := range o.keys {
-		if r.Full {
+		if r.complete() {
 			break
 		}
 		x, _, _ := collection.OpenStream(v, key) // again, because a stream may be named twice
@@ -232,7 +243,7 @@ func evalXReadGroup(v eval.View, args [][]byte, out []byte) []byte {
 			}
 			r.endStream(false)
 		} else {
-			r.history(&x, &g, &c, after[i], o.count)
+			r.history(&x, &g, &c, after[i])
 			r.endStream(true)
 		}
 		g.SaveConsumer(&c)
@@ -260,7 +271,7 @@ func (r *streamReply) deliver(x *collection.Stream, g *collection.Group, c *coll
 			return false
 		}
 		ids = append(ids, id)
-		return int64(r.N) != o.count
+		return r.takesMore()
 	})
 	if len(ids) > 0 && !o.noAck {
 		c.ActiveAt = r.view.Now()
@@ -311,7 +322,7 @@ func takeOver(g *collection.Group, c *collection.Consumer, p *collection.Pending
 }
 
 // history adds the pending entries of a consumer after an ID. A deleted entry has no fields.
-func (r *streamReply) history(x *collection.Stream, g *collection.Group, c *collection.Consumer, after collection.StreamID, count int64) {
+func (r *streamReply) history(x *collection.Stream, g *collection.Group, c *collection.Consumer, after collection.StreamID) {
 	from, _ := after.Next()
 	var read []collection.PendingEntry
 	g.ConsumerEntries(c.Name, from, collection.LastStreamID, func(p collection.PendingEntry) bool {
@@ -320,13 +331,13 @@ func (r *streamReply) history(x *collection.Stream, g *collection.Group, c *coll
 			r.Out = resp.AppendArray(r.Out, 2)
 			r.Out = eval.AppendNone(r.view, appendID(r.Out, p.ID))
 			r.N++
-			return int64(r.N) != count
+			return r.takesMore()
 		}
 		if !addEntry(&r.Collector, p.ID, f) {
 			return false
 		}
 		read = append(read, p)
-		return int64(r.N) != count
+		return r.takesMore()
 	})
 	for i := range read {
 		p := read[i]

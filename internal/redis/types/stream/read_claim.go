@@ -36,7 +36,7 @@ func (r *streamReply) claimIdle(x *collection.Stream, g *collection.Group, c *co
 		case addClaimed(&r.Collector, p.ID, f, max(now-p.DeliveredAt, 0), p.Deliveries):
 			idle = append(idle, p)
 		}
-		more = !r.Full && int64(r.N) != o.count
+		more = r.takesMore()
 		return more
 	})
 	for i := range gone {

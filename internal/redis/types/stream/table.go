@@ -24,6 +24,8 @@ var (
 	justIDArg   = eval.Optional(eval.Word("JUSTID"))
 
 	entriesReadArg = eval.Optional(eval.After("ENTRIESREAD", eval.Argument{Name: "entries-read", Type: "integer"}))
+	maxCountArg    = eval.Optional(eval.After("MAXCOUNT", eval.Argument{Name: "maxcount", Type: "integer"}))
+	maxSizeArg     = eval.Optional(eval.After("MAXSIZE", eval.Argument{Name: "maxsize", Type: "integer"}))
 	readCountArg   = eval.Optional(eval.After("COUNT", eval.CountArg))
 	blockArg       = eval.Optional(eval.After("BLOCK", eval.MillisArg))
 	streamsArg     = eval.Argument{Name: "streams", Type: "block", Token: "STREAMS", Arguments: []eval.Argument{eval.KeysArg, idsArg}}
@@ -112,8 +114,8 @@ var streamCommands = []eval.Spec{
 	{
 		Name: "xread", Summary: "Returns the entries of streams after given IDs.", Since: "5.0.0", Complexity: perEntry,
 		Arity: -4, Flags: eval.ReadOnly | eval.WaitsForData | eval.MovableKeys, First: 1, Step: 1, Keyword: "streams", ParseKeys: keysOfStreamRead, KeyFlags: "RO access",
-		Arguments: []eval.Argument{readCountArg, blockArg, streamsArg}, Scope: eval.SeveralRecords, Eval: evalXRead,
-		OptionFormat: eval.OptionOf(format.Commands2, readsLastEntry),
+		Arguments: []eval.Argument{readCountArg, maxCountArg, maxSizeArg, blockArg, streamsArg}, Scope: eval.SeveralRecords, Eval: evalXRead,
+		OptionFormat: withLimits(eval.OptionOf(format.Commands2, readsLastEntry)),
 		Blocking:     &eval.Blocking{Timeout: streamTimeout, Question: entriesOf},
 	},
 	{
@@ -121,9 +123,9 @@ var streamCommands = []eval.Spec{
 		Arity: -7, Flags: eval.Write | eval.WaitsForData | eval.MovableKeys, First: 4, Step: 1, Keyword: "streams", ParseKeys: keysOfStreamRead, KeyFlags: "RO access",
 		Arguments: []eval.Argument{
 			{Name: "group-block", Type: "block", Token: "GROUP", Arguments: []eval.Argument{groupArg, consumerArg}},
-			readCountArg, blockArg, eval.Optional(eval.After("CLAIM", eval.Argument{Name: "min-idle-time", Type: "integer"})), eval.Optional(eval.Word("NOACK")), streamsArg,
+			readCountArg, maxCountArg, maxSizeArg, blockArg, eval.Optional(eval.After("CLAIM", eval.Argument{Name: "min-idle-time", Type: "integer"})), eval.Optional(eval.Word("NOACK")), streamsArg,
 		},
-		Scope: eval.SeveralRecords, Eval: eval.Unwatched(evalXReadGroup), OptionFormat: eval.OptionOf(format.Streams3, claimsIdleEntries),
+		Scope: eval.SeveralRecords, Eval: eval.Unwatched(evalXReadGroup), OptionFormat: withLimits(eval.OptionOf(format.Streams3, claimsIdleEntries)),
 		Blocking: &eval.Blocking{Timeout: streamTimeout, Question: entriesOf},
 	},
 	streamCommand("xack", "Acknowledges pending entries of a consumer group.", "5.0.0", perPending, -4, eval.Write|eval.Fast, "RW update",
