@@ -225,7 +225,7 @@ func (p *publisher) receive(from ident.NodeID, frame []byte) {
 // metrics returns the metrics of the hub, and the number of messages that were dropped outside it.
 func (p *publisher) metrics() (m pubsub.Metrics, dropped uint64) {
 	p.stamped.Lock()
-	dropped = p.seen.Overtaken + p.notices.Unrepeated()
+	dropped = p.seen.Overtaken + p.notices.Dropped()
 	p.stamped.Unlock()
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -102,6 +102,9 @@ func (c *session) configSet(args [][]byte, out []byte) []byte {
 			return fail(args[i], fmt.Sprintf("argument must have at most %d bytes", maxParameter))
 		}
 		problem := p.apply(&parameters{}, value)
+		if problem == "" && name == "notify-keyspace-events" {
+			problem = c.srv.checkEventClasses(value)
+		}
 		if problem == "" && name == "maxmemory-policy" {
 			problem = c.srv.checkPolicy(value)
 		}

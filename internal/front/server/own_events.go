@@ -21,7 +21,11 @@ func (s *Server) Receive(m *pubsub.Message) (clients int) {
 }
 
 func isKeyspaceEvent(m *pubsub.Message) bool {
-	return m.Kind == pubsub.Channel && (bytes.HasPrefix(m.Channel, []byte("__keyspace@")) || bytes.HasPrefix(m.Channel, []byte("__keyevent@")))
+	switch string(m.Channel[:bytes.IndexByte(m.Channel, '@')+1]) {
+	case "__keyspace@", "__keyevent@", "__subkeyspace@", "__subkeyevent@", "__subkeyspaceitem@", "__subkeyspaceevent@":
+		return m.Kind == pubsub.Channel
+	}
+	return false
 }
 
 // pushToPlain sends a push to the subscribers of a topic that are not cluster-aware, and returns their number. t may be nil.

@@ -20,6 +20,8 @@ type Hash struct {
 	entries Map
 	key     []byte
 	store   Store
+	// Expired lists the fields that had already expired when they were set or deleted. It aliases the arguments of these calls.
+	Expired [][]byte
 }
 
 const (
@@ -107,6 +109,9 @@ func (h *Hash) set(field, value []byte, expiry int64) (added bool) {
 		expired = found && !h.live(at)
 		h.dropExpiry(field, at)
 	}
+	if expired {
+		h.Expired = append(h.Expired, field)
+	}
 	small := h.entries.large == nil
 	added = h.entries.set(field, append(head, value...)) || expired
 	if expiry != 0 && (r.PartsExpireAt == 0 || expiry < r.PartsExpireAt) {
@@ -144,7 +149,11 @@ func (h *Hash) Delete(field []byte) bool {
 		_, expiry := decodeField(b)
 		h.dropExpiry(field, expiry)
 	}
-	return h.entries.Delete(field) && live
+	found := h.entries.Delete(field)
+	if found && !live {
+		h.Expired = append(h.Expired, field)
+	}
+	return found && live
 }
 
 func (h *Hash) dropExpiry(field []byte, expiry int64) {

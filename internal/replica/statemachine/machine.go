@@ -113,6 +113,8 @@ type ApplyContext struct {
 	// Notify holds the classes of the events to add to Events. The effect of the entry must not depend on it.
 	Notify eval.EventClasses
 	Events Events
+	// fieldBytes counts the lists of fields that were added to Events.
+	fieldBytes int
 	// receivers are those of the entry.
 	receivers Receivers
 }

@@ -67,6 +67,7 @@ func (m *ApplyContext) bounds() eval.Memory {
 // beginCommand sets the limits of the next command.
 func (v *writeView) beginCommand() {
 	v.m.Tx.beginCommand()
+	v.overwrite.valid = false
 	v.read, v.maxRead, v.held = 0, v.mostRead(), 0
 	if v.Format().Has(format.CountedMemory) && !v.m.Accepted {
 		v.maxHeld = v.m.Memory

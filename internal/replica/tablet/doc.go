@@ -77,7 +77,7 @@
 //
 // # Where an event is handled
 //
-//   - an event of a key, for subscribers of keyspace notifications: writeView.Notify (replica/statemachine, write_view.go) collects it. Then
+//   - an event of a key, for subscribers of keyspace notifications: writeView.Notify (replica/statemachine, notify.go) collects it. Then
 //     Notices.Applied (serving/notices, notices.go), when the entry is applied.
 //   - a retried write: dedupTable.admit (replica/statemachine, dedup.go). Then the first result is returned again; Applier.recall (parked.go) fetches
 //     it if many other nodes have written since.

@@ -139,7 +139,7 @@ type Output struct {
 	Reply []byte
 	// History holds the recorded commands.
 	History []byte
-	// Events are keyspace notifications. Each is encoded as its database, name and key.
+	// Events are keyspace notifications. Each is encoded as its database, name, key and list of fields.
 	Events []eval.Event
 }
 
@@ -148,7 +148,8 @@ func (o *Output) Append(dst []byte) []byte {
 	dst = binary.AppendUvarint(codec.AppendBlob(codec.AppendBlob(dst, o.Reply), o.History), uint64(len(o.Events)))
 	for i := range o.Events {
 		e := &o.Events[i]
-		dst = codec.AppendBlob(codec.AppendBlob(append(dst, e.Database), []byte(e.Name)), e.Key)
+		key, fields := e.Subject()
+		dst = codec.AppendBlob(codec.AppendBlob(codec.AppendBlob(append(dst, e.Database), []byte(e.Name)), key), fields)
 	}
 	return dst
 }
@@ -156,6 +157,6 @@ func (o *Output) Append(dst []byte) []byte {
 // DecodeOutput decodes the output of Output.Append, which it aliases. The caller checks r for a failure.
 func DecodeOutput(r *codec.Reader) Output {
 	return Output{r.Blob(), r.Blob(), decodeList(r, func() eval.Event {
-		return eval.Event{Database: uint8(below(r, record.Databases)), Name: string(r.Blob()), Key: r.Blob()}
+		return eval.NewNotification(uint8(below(r, record.Databases)), string(r.Blob()), r.Blob(), r.Blob())
 	})}
 }

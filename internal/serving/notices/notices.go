@@ -27,11 +27,10 @@
 // Before a reply, the leader tells the client's node the number of its latest message about changed keys (Announce). So a session can
 // wait for the invalidations of its own write.
 //
-// Concurrency: One goroutine uses a Notices. Any may call Watch, Watched, Announced and Unrepeated. The package is pure.
+// Concurrency: One goroutine uses a Notices. Any may call Watch, Watched, Announced and Dropped. The package is pure.
 package notices
 
 import (
-	"fmt"
 	"sync/atomic"
 	"time"
 
@@ -62,7 +61,11 @@ type Notices struct {
 	byWrite     map[writeID][]*Batch // the undelivered ones; several tablets may have a write with the same number
 	kept        kept
 	committed   *pubsub.Stamp // of the latest batch with messages that this node has committed as the coordinator
+	dropped     atomic.Uint64
 }
+
+// Dropped returns the number of messages that this node should have published or repeated, and had no room for.
+func (n *Notices) Dropped() uint64 { return n.dropped.Load() }
 
 // HasWork reports whether Published has messages.
 func (n *Notices) HasWork() bool { return n.first != nil }
@@ -139,9 +142,6 @@ func (n *Notices) publish(events statemachine.Events, slots slot.Range, write wr
 		return nil
 	}
 	b := &Batch{events: events, slots: slots, write: write}
-	notify := func(channel, payload []byte) {
-		b.add(pubsub.Publication{Message: pubsub.Message{Channel: channel, Payload: payload}, Expendable: true}, n.ordered)
-	}
 	for _, e := range events {
 		if e.IsMessage {
 			channel, payload := e.Message()
@@ -153,12 +153,7 @@ func (n *Notices) publish(events statemachine.Events, slots slot.Range, write wr
 			b.add(pubsub.Publication{Message: pubsub.Message{Kind: kindOf(e.Name), Channel: channel, Payload: payload, Stamp: stamp}}, true)
 			continue
 		}
-		if n.channels&eval.KeyChannel != 0 {
-			notify(fmt.Appendf(nil, "__keyspace@%d__:%s", e.Database, e.Key), []byte(e.Name))
-		}
-		if n.channels&eval.EventChannel != 0 {
-			notify(fmt.Appendf(nil, "__keyevent@%d__:%s", e.Database, e.Name), e.Key)
-		}
+		n.notify(b, &e)
 	}
 	n.post(b)
 	if !b.Awaited {

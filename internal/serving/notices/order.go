@@ -29,6 +29,8 @@ type Batch struct {
 	then      []func(*Batch)
 	delivered bool
 	clients   map[topic]int64 // nil until CountSubscribers needs it
+	// singleFields counts towards maxSingleFields.
+	singleFields int
 }
 
 // Message is a message in a Batch. The node sets the Owner of its Publication, and Here.
@@ -92,7 +94,10 @@ func (n *Notices) Undelivered(slots slot.Range) bool {
 
 // concerns reports whether the batch may have messages about locked keys. The message of a script may be about any key of its tablet.
 func (b *Batch) concerns(locks *txn.Locks) bool {
-	return slices.ContainsFunc(b.events, func(e eval.Event) bool { return e.IsMessage || locks.Has(e.Database, e.Key) })
+	return slices.ContainsFunc(b.events, func(e eval.Event) bool {
+		key, _ := e.Subject()
+		return e.IsMessage || locks.Has(e.Database, key)
+	})
 }
 
 // Then calls fn when an undelivered batch is delivered.

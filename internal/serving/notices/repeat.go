@@ -3,7 +3,6 @@ package notices
 import (
 	"encoding/binary"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/codec"
@@ -31,10 +30,9 @@ const (
 
 // kept holds the messages that this node would repeat.
 type kept struct {
-	writes     map[uint32][]keptWrite // by tablet, in the order of its log
-	bytes      int
-	sweepAt    time.Duration // when old writes are next removed
-	unrepeated atomic.Uint64
+	writes  map[uint32][]keptWrite // by tablet, in the order of its log
+	bytes   int
+	sweepAt time.Duration // when old writes are next removed
 }
 
 type keptWrite struct {
@@ -46,9 +44,6 @@ type keptWrite struct {
 	bytes    int
 	omitted  int // the number of messages for which there was no room
 }
-
-// Unrepeated returns the number of messages that this node should have repeated, and had no room for.
-func (n *Notices) Unrepeated() uint64 { return n.kept.unrepeated.Load() }
 
 // stampOf returns the stamp before the first message of an entry, or nil.
 func stampOf(e *tablet.EntryEvents) *pubsub.Stamp {
@@ -122,7 +117,7 @@ func (n *Notices) repeat(now time.Duration, g *tablet.Group) {
 		n.kept.bytes -= w.bytes
 		w.stamp.Again, w.stamp.Age = true, max(now-w.at, time.Duration(g.Time(now)-w.stamp.Time)*time.Millisecond)
 		if w.stamp.Age <= keepFor {
-			n.kept.unrepeated.Add(uint64(w.omitted))
+			n.dropped.Add(uint64(w.omitted))
 			n.publish(w.messages, w.slots, w.id, w.stamp)
 		}
 	}

@@ -104,7 +104,7 @@ func expireFields(v eval.View, args [][]byte, u eval.ExpireUnit, out []byte) []b
 		return resp.AppendError(out, eval.ErrWrongType)
 	}
 	out = resp.AppendArray(out, len(fields))
-	set, deleted := false, false
+	changed, event := eval.ChangeFields(v), "hexpire"
 	for _, field := range fields {
 		value, present, found := h.Get(field)
 		reply := int64(fieldExpires)
@@ -115,33 +115,26 @@ func expireFields(v eval.View, args [][]byte, u eval.ExpireUnit, out []byte) []b
 			reply = fieldRefused
 		case at <= v.Now():
 			h.Delete(field)
-			reply, deleted = fieldDeleted, true
+			changed.Add(field)
+			reply, event = fieldDeleted, "hdel"
 		default:
 			h.Edit(field, value, at)
-			set = true
+			changed.Add(field)
 		}
 		out = resp.AppendInt(out, reply)
 	}
-	h.Save()
-	if set {
-		v.Notify(eval.HashEvent, "hexpire", args[1])
-	}
-	if deleted {
-		eval.NotifyRemoval(v, eval.HashEvent, "hdel", args[1], h.Len())
-	}
+	save(v, &h, args[1], changed, event)
 	return out
 }
 
 func evalHPersist(v eval.View, args [][]byte, out []byte) []byte {
-	persisted := false
+	persisted := eval.ChangeFields(v)
 	out = eachField(v, args, out, func(h *collection.Hash, field, value []byte, _ int64) int64 {
 		h.Edit(field, value, 0)
-		persisted = true
+		persisted.Add(field)
 		return fieldPersists
 	})
-	if persisted {
-		v.Notify(eval.HashEvent, "hpersist", args[1])
-	}
+	persisted.Notify("hpersist", args[1])
 	return out
 }
 
@@ -244,7 +237,7 @@ func takeFields(
 	}
 	v.Memory().Need(size)
 	out = resp.AppendArray(out, len(fields))
-	changed := false
+	changed := eval.ChangeFields(v)
 	for _, field := range fields {
 		value, expiry, found := h.Get(field)
 		if !found {
@@ -253,13 +246,10 @@ func takeFields(
 		}
 		out = resp.AppendBulk(out, value)
 		if change(&h, field, value, expiry) {
-			changed = true
+			changed.Add(field)
 		}
 	}
-	h.Save()
-	if changed {
-		eval.NotifyRemoval(v, eval.HashEvent, event, key, h.Len())
-	}
+	save(v, &h, key, changed, event)
 	return out
 }
 
@@ -317,13 +307,13 @@ func evalHSetEX(v eval.View, args [][]byte, out []byte) []byte {
 			h.Set(pairs[i], pairs[i+1], expiry)
 		}
 	}
-	h.Save()
-	v.Notify(eval.HashEvent, "hset", args[1])
-	switch {
+	switch fields := fieldsOf(v, pairs); {
 	case at > v.Now():
-		v.Notify(eval.HashEvent, "hexpire", args[1])
+		save(v, &h, args[1], fields, "hset", "hexpire")
 	case at != 0:
-		eval.NotifyRemoval(v, eval.HashEvent, "hdel", args[1], h.Len())
+		save(v, &h, args[1], fields, "hset", "hdel")
+	default:
+		save(v, &h, args[1], fields, "hset")
 	}
 	return resp.AppendInt(out, 1)
 }

@@ -44,8 +44,7 @@ func setFields(v eval.View, name string, args [][]byte, out []byte) []byte {
 			}
 		}
 	}
-	h.Save()
-	v.Notify(eval.HashEvent, "hset", args[1])
+	save(v, &h, args[1], fieldsOf(v, args[2:]), "hset")
 	return resp.AppendInt(out, added)
 }
 
@@ -54,8 +53,7 @@ func evalHSetNX(v eval.View, args [][]byte, h collection.Hash, out []byte) []byt
 		return resp.AppendInt(out, 0)
 	}
 	h.Set(args[2], args[3], 0)
-	h.Save()
-	v.Notify(eval.HashEvent, "hset", args[1])
+	save(v, &h, args[1], fieldsOf(v, args[2:]), "hset")
 	return resp.AppendInt(out, 1)
 }
 
@@ -81,17 +79,14 @@ func evalHMGet(v eval.View, args [][]byte, h collection.Hash, out []byte) []byte
 }
 
 func evalHDel(v eval.View, args [][]byte, h collection.Hash, out []byte) []byte {
-	deleted := int64(0)
+	deleted := eval.ChangeFields(v)
 	for _, field := range args[2:] {
 		if h.Delete(field) {
-			deleted++
+			deleted.Add(field)
 		}
 	}
-	h.Save()
-	if deleted > 0 {
-		eval.NotifyRemoval(v, eval.HashEvent, "hdel", args[1], h.Len())
-	}
-	return resp.AppendInt(out, deleted)
+	save(v, &h, args[1], deleted, "hdel")
+	return resp.AppendInt(out, int64(deleted.N))
 }
 
 func evalHLen(_ eval.View, _ [][]byte, h collection.Hash, out []byte) []byte {
@@ -155,8 +150,7 @@ func evalHIncrBy(v eval.View, args [][]byte, out []byte) []byte {
 		return resp.AppendError(out, eval.ErrOverflow)
 	}
 	h.Edit(args[2], strconv.AppendInt(nil, sum, 10), expiry)
-	h.Save()
-	v.Notify(eval.HashEvent, "hincrby", args[1])
+	save(v, &h, args[1], fieldsOf(v, args[2:]), "hincrby")
 	return resp.AppendInt(out, sum)
 }
 
@@ -185,8 +179,7 @@ func evalHIncrByFloat(v eval.View, args [][]byte, out []byte) []byte {
 	}
 	text := eval.AppendLongDouble(nil, sum)
 	h.Edit(args[2], text, expiry)
-	h.Save()
-	v.Notify(eval.HashEvent, "hincrbyfloat", args[1])
+	save(v, &h, args[1], fieldsOf(v, args[2:]), "hincrbyfloat")
 	return resp.AppendBulk(out, text)
 }
 
