@@ -309,7 +309,7 @@ func (c *Core) checkGroup(p *tabletState) {
 			c.observeClocks(p)
 			c.ticks.set(p, c.now.Mono)
 			if p.id != System {
-				c.notices.Changed.Forget()
+				c.notices.Elected(g)
 			}
 		}
 		if !led {

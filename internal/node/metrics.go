@@ -155,6 +155,10 @@ func (n *Node) publisherMetrics(e httpd.Emitter) {
 	e.Counter("quord_pubsub_sent_total", "Published messages sent to other nodes.", float64(m.Sent))
 	e.Counter("quord_pubsub_received_total", "Published messages received from other nodes.", float64(m.Received))
 	e.Counter("quord_pubsub_lost_total", "Published messages that did not reach another node.", float64(m.Lost+dropped))
+	e.Counter("quord_pubsub_takeovers_total", "Elections that this node has won without a handover. The last messages of the old leader may be lost.", float64(n.publisher.notices.Takeovers()))
+	if s := n.server.Load(); s != nil {
+		e.Counter("quord_pubsub_withheld_total", "Repeated messages that a subscription did not get, because it was too young.", float64(s.Withheld()))
+	}
 }
 
 func (n *Node) serverMetrics(e httpd.Emitter) {

@@ -86,7 +86,7 @@ func decodePlace(r *codec.Reader) Place {
 
 // Seen remembers the latest stamp of each tablet that a node has delivered. The zero value is ready to use.
 type Seen struct {
-	// Overtaken counts the repeated messages that were dropped to keep the order.
+	// Overtaken counts the messages that were dropped to keep the order.
 	Overtaken uint64
 
 	tablets map[uint16]*progress // by first slot
@@ -97,15 +97,49 @@ type Seen struct {
 type progress struct {
 	latest   Stamp
 	prepared uint64 // the index at which the latest delivered batch has locked keys of the tablet
+	gaps     []gap  // the latest maxGaps
+}
+
+// position is the place of a message in the order of its log.
+type position struct{ term, index, ordinal uint64 }
+
+func (s *Stamp) position() position { return position{s.Term, s.Index, s.Ordinal} }
+
+func (p position) before(o position) bool {
+	return cmp.Or(cmp.Compare(p.term, o.term), cmp.Compare(p.index, o.index), cmp.Compare(p.ordinal, o.ordinal)) < 0
+}
+
+// gap lies between two consecutive messages that may have come from different leaders. A message within it is lost, and no duplicate.
+type gap struct{ from, to position }
+
+const maxGaps = 64
+
+// missed reports whether a message lies in a gap, but only the first time.
+func (p *progress) missed(at position) bool {
+	for i, g := range p.gaps {
+		if g.from.before(at) && at.before(g.to) {
+			p.gaps[i].from = at
+			return true
+		}
+	}
+	return false
 }
 
 // Admit reports whether a message is to be delivered. The caller delivers it before the next call.
 func (x *Seen) Admit(s *Stamp) bool {
 	p := x.progress(s.Slots)
-	later := cmp.Or(cmp.Compare(s.Term, p.latest.Term), cmp.Compare(s.Index, p.latest.Index), cmp.Compare(s.Ordinal, p.latest.Ordinal)) > 0
+	later := p.latest.position().before(s.position())
 	recovered := !s.Again && s.Time > p.latest.Time // a recovery sets the log back, but not the time
-	if !later && !recovered {
+	switch {
+	case !later && !recovered:
+		if p.missed(s.position()) {
+			x.Overtaken++
+		}
 		return false
+	case !later:
+		p.gaps = nil
+	case s.Term != p.latest.Term || s.Again && s.Index != p.latest.Index:
+		p.gaps = append(p.gaps[max(len(p.gaps)+1-maxGaps, 0):], gap{p.latest.position(), s.position()})
 	}
 	p.latest = *s
 	if s.Again && x.overtaken(s) {

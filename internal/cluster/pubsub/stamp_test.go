@@ -2,6 +2,7 @@ package pubsub
 
 import (
 	"reflect"
+	"slices"
 	"testing"
 	"time"
 
@@ -60,5 +61,39 @@ func TestRepeatedMessagesSkipNewSubscriptions(t *testing.T) {
 		if s.Reaches(written.Add(time.Millisecond), now) || !s.Reaches(written.Add(-time.Second), now) {
 			t.Errorf("%+v does not reach exactly the older subscription", s)
 		}
+	}
+}
+
+// A node that was out of reach hears the next leader before the old one. Its operator sees each lost message, and no duplicate as lost.
+func TestOvertakenMessagesAreCounted(t *testing.T) {
+	var x Seen
+	admit := func(term, index uint64, again bool) bool {
+		return x.Admit(&Stamp{Place: Place{slot.All, index}, Term: term, Ordinal: 1, Again: again})
+	}
+	if !admit(2, 10, false) || !admit(2, 13, true) || !admit(3, 20, false) {
+		t.Fatal("messages in their order are dropped")
+	}
+	for i := range uint64(10) {
+		if admit(2, 10+i%5, true) {
+			t.Errorf("the message of entry %d is delivered late", 10+i%5)
+		}
+	}
+	if x.Overtaken != 3 {
+		t.Errorf("%d messages count as lost, want those of the entries 11, 12 and 14", x.Overtaken)
+	}
+}
+
+// The stamp of a batch on many tablets is far longer than a short message. If the window left it out, Raft messages would wait behind
+// the stamps, and the receiver would drop messages.
+func TestStampsCountForTheWindow(t *testing.T) {
+	w := connected(t, 2)
+	w.subscribe(w.nodes[1], Topic{Channel, "a"})
+	w.settle()
+	stamp := &Stamp{Prepared: slices.Repeat([]Place{{slot.Range{First: 1000, End: 2000}, 1 << 30}}, 1000)}
+	for range 300 {
+		w.do(w.nodes[0], func() { w.nodes[0].hub.Publish(&Publication{Message: Message{Channel: []byte("a"), Stamp: stamp}}) })
+	}
+	if size := len(slices.Concat(w.links[[2]int{0, 1}].frames...)); size < window/2 || size > window {
+		t.Errorf("%d bytes are on their way", size)
 	}
 }

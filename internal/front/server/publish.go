@@ -66,6 +66,7 @@ func (s *Server) push(t *topic, message *message, stamp *pubsub.Stamp) (clients 
 	wait := false
 	for _, sub := range t.subscriptions {
 		if !sub.gets(stamp) {
+			s.topics.withheld.Add(1)
 			continue
 		}
 		clients++
@@ -83,6 +84,9 @@ func (s *Server) push(t *topic, message *message, stamp *pubsub.Stamp) (clients 
 	}
 	return clients
 }
+
+// Withheld returns how often a subscription was too young for a repeated message.
+func (s *Server) Withheld() uint64 { return s.topics.withheld.Load() }
 
 // publish executes PUBLISH or SPUBLISH. The reply follows when the other nodes have answered.
 func (b *batch) publish(s *Server, k *call, args [][]byte) {

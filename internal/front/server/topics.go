@@ -3,6 +3,7 @@ package server
 import (
 	"hash/maphash"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorddb/quord/internal/cluster/pubsub"
@@ -13,8 +14,9 @@ const topicShards = 64
 
 // topics are the channels, patterns and shard channels to which clients of this node have subscribed.
 type topics struct {
-	seed   maphash.Seed
-	shards [topicShards]topicShard
+	seed     maphash.Seed
+	shards   [topicShards]topicShard
+	withheld atomic.Uint64 // see Server.Withheld
 }
 
 type topicShard struct {

@@ -26,6 +26,8 @@ type election struct {
 	// yieldUntil is until when this replica lets the candidate yieldTo, which has a better rank, campaign alone.
 	yieldUntil time.Duration
 	yieldTo    uint64
+	// handedTerm is the latest term for which a leader has asked this replica to succeed it.
+	handedTerm uint64
 }
 
 func (e *election) start(now time.Duration) { e.started = now }

@@ -36,6 +36,12 @@ func (g *Group) TakeEvents() []EntryEvents {
 	return events
 }
 
+// TookOver reports whether a leader was elected without a handover. Its predecessor may then have left events unpublished.
+func TookOver(g *Group) bool {
+	const firstElection = 2 // a new tablet begins in term 1
+	return g.term > firstElection && g.term != g.elect.handedTerm
+}
+
 // wantedEvents returns the classes of events to collect for an entry of a term.
 func (g *Group) wantedEvents(term uint64) eval.EventClasses {
 	switch classes := g.cfg.Events.Classes(); {

@@ -248,6 +248,7 @@ func (s *Split) Open(cfg Config, now time.Duration) (*Group, error) {
 	if s.Parent.leading {
 		m := newMessage()
 		m.kind, m.from, m.to, m.term = pb.MsgTimeoutNow, g.replica, g.replica, g.term
+		g.elect.handedTerm = g.term + 1
 		if err := g.raft.Step(&m.Message); err != nil {
 			return nil, fmt.Errorf("tablet %d: campaign after the split: %w", s.Tablet, err)
 		}

@@ -27,7 +27,7 @@
 // Before a reply, the leader tells the client's node the number of its latest message about changed keys (Announce). So a session can
 // wait for the invalidations of its own write.
 //
-// Concurrency: One goroutine uses a Notices. Any may call Watch, Watched, Announced and Dropped. The package is pure.
+// Concurrency: One goroutine uses a Notices. Any may call Watch, Watched, Announced, Dropped and Takeovers. The package is pure.
 package notices
 
 import (
@@ -62,7 +62,19 @@ type Notices struct {
 	kept        kept
 	committed   *pubsub.Stamp // of the latest batch with messages that this node has committed as the coordinator
 	dropped     atomic.Uint64
+	takeovers   atomic.Uint64
 }
+
+// Elected reports that this node has begun to lead a tablet.
+func (n *Notices) Elected(g *tablet.Group) {
+	n.Changed.Forget()
+	if tablet.TookOver(g) {
+		n.takeovers.Add(1)
+	}
+}
+
+// Takeovers returns how often this node has succeeded a leader without a handover. No node can tell how many messages were lost then.
+func (n *Notices) Takeovers() uint64 { return n.takeovers.Load() }
 
 // Dropped returns the number of messages that this node should have published or repeated, and had no room for.
 func (n *Notices) Dropped() uint64 { return n.dropped.Load() }
