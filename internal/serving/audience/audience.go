@@ -8,6 +8,8 @@
 package audience
 
 import (
+	"bytes"
+
 	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
@@ -58,6 +60,14 @@ func (v *verbs) note(word []byte) {
 	v.plain, v.shard = v.plain || eval.EqualFold(word, "publish"), v.shard || eval.EqualFold(word, "spublish")
 }
 
+// with adds the verbs among the arguments of a script. Redisson passes the name of the command in this way.
+func (v verbs) with(args [][]byte) verbs {
+	for _, arg := range args {
+		v.note(arg)
+	}
+	return v
+}
+
 // unknown stands for a text that the tablet lacks. An entry that is not applied yet may bring it.
 var unknown = &source{verbs: verbs{true, true}}
 
@@ -81,7 +91,7 @@ func (c *Counter) Count(commands []request.Command, programs Programs) statemach
 			case left <= 0:
 			case s == loadScript && len(args) > 1:
 				c.learn(script.DigestOf(args[1]), func() []byte { return args[1] })
-			case s.IsScript() && s.IsWrite() && len(args) >= s.First:
+			case s.IsScript() && s.IsWrite() && len(args) >= s.First && !isSilent(s, args):
 				t.budget = scriptWork
 				t.addScript(c.sourceOf(s, args[1], programs), s, args)
 				left -= scriptWork - t.budget
@@ -102,12 +112,32 @@ func hasScripts(commands []request.Command) bool {
 	return false
 }
 
+// isSilent reports whether the word PUBLISH is neither in the text nor among the arguments of an EVAL. That saves the digest of the text.
+func isSilent(s *eval.Spec, args [][]byte) bool {
+	return s.Public().Name == "eval" && (verbs{}).with(args[s.First:]) == (verbs{}) && !mentionsPublish(args[1])
+}
+
+// mentionsPublish reports whether a text contains the word in any case. It searches for the b, which is rare in Lua.
+func mentionsPublish(text []byte) bool {
+	const word, b = "publish", 2
+	for _, letter := range []byte("bB") {
+		for rest := text; len(rest) >= len(word); {
+			i := bytes.IndexByte(rest[b:], letter)
+			if i < 0 {
+				break
+			}
+			if eval.EqualFold(rest[i:min(i+len(word), len(rest))], word) {
+				return true
+			}
+			rest = rest[i+1:]
+		}
+	}
+	return false
+}
+
 // addScript counts the channels of one call.
 func (t *tally) addScript(text *source, s *eval.Spec, args [][]byte) {
-	calls := text.verbs
-	for _, arg := range args[s.First:] { // Redisson passes the name of the command
-		calls.note(arg)
-	}
+	calls := text.with(args[s.First:])
 	if calls == (verbs{}) {
 		return
 	}
@@ -152,7 +182,7 @@ func (c *Counter) sourceOf(s *eval.Spec, first []byte, programs Programs) *sourc
 	case "evalsha":
 		d, _ := script.ParseDigest(first) // no tablet has a script for a malformed one
 		return c.learn(d, func() (text []byte) {
-			programs(func(v eval.View) { text, _ = v.Script(d) })
+			programs(func(v eval.View) { text, _ = v.Script(d) }) // it does not matter how long the tablet keeps it
 			return text
 		})
 	}

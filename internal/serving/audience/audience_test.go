@@ -57,6 +57,18 @@ func TestChannelsOfScriptsAreCounted(t *testing.T) {
 	}
 }
 
+// A subscriber elsewhere must not make the leader digest, parse or remember the scripts that never publish.
+func TestSilentScriptsAreNotExamined(t *testing.T) {
+	hub := hubWith(t, pubsub.Topic{Name: "news"})
+	for text, examined := range map[string]int{"": 0, "return 'public', table, B, publis": 0, "publish": 1, "bb('sPuBlish')": 1, "pubpublish": 1} {
+		c := Counter{Subscriptions: hub}
+		c.Count(commandOf("eval", text, "1", "news"), nil)
+		if len(c.known) != examined {
+			t.Errorf("after %q, %d scripts are examined", text, len(c.known))
+		}
+	}
+}
+
 // Neither a malformed script nor very many arguments may stop the leader, or fill its log.
 func FuzzCount(f *testing.F) {
 	f.Add("return 'a' .. [[b", "1", uint16(10_000))

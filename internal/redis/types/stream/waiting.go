@@ -18,8 +18,8 @@ func Visits(args [][]byte) (visits [][][]byte, name string) {
 	if !eval.EqualFold(args[0], "xreadgroup") {
 		return nil, ""
 	}
-	o, _ := parseStreamRead(eval.NewestSyntax, args)
-	if len(o.keys)*(len(o.group)+len(o.consumer)+visitBytes) > maxVisits {
+	o, problem := parseStreamRead(eval.NewestSyntax, args)
+	if problem != "" || len(o.keys)*(len(o.group)+len(o.consumer)+visitBytes) > maxVisits {
 		return nil, ""
 	}
 	for i, key := range o.keys {
@@ -40,8 +40,8 @@ type Added struct {
 
 // AddedBy returns the entry that XADD has left in its stream, by its arguments and its reply. It returns nil if there may be none.
 func AddedBy(args [][]byte, reply []byte) *Added {
-	o, rest, _ := parseAddition(eval.NewestSyntax, args[2:])
-	if len(rest) == 0 || !bytes.HasPrefix(reply, []byte("$")) {
+	o, rest, problem := parseAddition(eval.NewestSyntax, args[2:])
+	if problem != "" || len(rest) == 0 || !bytes.HasPrefix(reply, []byte("$")) {
 		return nil
 	}
 	text, _, _ := resp.BulkAt(reply) // a malformed one is no ID
@@ -103,7 +103,7 @@ func firstID(reply, key []byte) (id collection.StreamID) {
 		}
 		if bytes.Equal(name, key) {
 			text, _, _ := resp.BulkAt(skipHeader(skipHeader(entries))) // a malformed one is no ID
-			id, _, _ = collection.ParseStreamID(text, 0)
+			id, _, _ = collection.ParseStreamID(text, 0)               // the evaluation writes only valid IDs
 			break
 		}
 		size, err := resp.Len(entries)
