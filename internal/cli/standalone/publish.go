@@ -138,7 +138,7 @@ func (d *Dir) isOwn(name string) bool {
 // SavedAt returns the Unix time of the latest save, or 0 if its file is not there.
 func (d *Dir) SavedAt() int64 {
 	seconds, _, _ := strings.Cut(d.ownMark(d.redis.RDB), "-")
-	at, _ := strconv.ParseInt(seconds, 10, 64)
+	at, _ := strconv.ParseInt(seconds, 10, 64) // without a mark, it is 0
 	return at
 }
 
@@ -227,7 +227,7 @@ func (r redisDir) beginning(name string) []byte {
 		return nil
 	}
 	defer f.Close()
-	b, _ := io.ReadAll(io.LimitReader(f, 1<<10))
+	b, _ := io.ReadAll(io.LimitReader(f, 1<<10)) // after an error, the bytes so far are still its beginning
 	return b
 }
 
@@ -257,5 +257,5 @@ func (r redisDir) handOver(f *os.File) {
 	if old, err := os.Stat(r.at(r.RDB)); err == nil {
 		_ = f.Chmod(old.Mode().Perm() | 0o600) // some file systems have no modes
 	}
-	_ = f.Chown(r.owner())
+	_ = f.Chown(r.owner()) // it fails for all users but root
 }
