@@ -96,7 +96,7 @@ var layout = map[string]struct {
 	"internal/redis/eval":             {pure, "acl codec collection format parts rdb record resp script slot"},
 	"internal/redis/types/str":        {pure, "eval format hyperloglog longstring parts rdb record resp"},
 	"internal/redis/types/hash":       {pure, "collection eval format parts rdb record resp"},
-	"internal/redis/types/list":       {pure, "collection eval parts rdb record resp"},
+	"internal/redis/types/list":       {pure, "collection eval format parts rdb record resp"},
 	"internal/redis/types/set":        {pure, "collection eval format parts rdb record resp"},
 	"internal/redis/types/zset":       {pure, "collection eval format geo parts rdb record resp"},
 	"internal/redis/types/stream":     {pure, "collection eval format parts rdb record resp"},
