@@ -24,6 +24,7 @@ import (
 
 // follower reads the feed from an empty cluster on, each time through another node, and replays it. In the end it must have the keys of the
 // cluster. Its own clients transfer amounts between accounts, whose sum must be 0 after each transaction, and append to keys that expire.
+// They also change and copy long bitmaps.
 type follower struct {
 	r        *run
 	chance   *rand.Rand
@@ -41,6 +42,7 @@ type follower struct {
 const (
 	// The keys begin with a prefix that the fault relocate moves.
 	accountPrefix, diaryPrefix = "s#account", "s#diary"
+	bitmapPrefix               = "s#bitmap"
 	accounts, diaries, bankers = 8, 4, 3
 )
 
@@ -180,16 +182,33 @@ func (f *follower) bank(chance *rand.Rand) {
 			return
 		}
 		account := func() string { return accountPrefix + strconv.Itoa(chance.IntN(accounts)) }
-		amount, diary := strconv.Itoa(1+chance.IntN(99)), diaryPrefix+strconv.Itoa(chance.IntN(diaries))
+		n := 1 + chance.IntN(99)
+		amount, diary := strconv.Itoa(n), diaryPrefix+strconv.Itoa(chance.IntN(diaries))
 		commands := [][]string{{"MULTI"}, {"DECRBY", account(), amount}, {"INCRBY", account(), amount}}
 		switch chance.IntN(4) {
 		case 0:
 			commands = append(commands, []string{"APPEND", diary, amount})
 		case 1:
 			commands = [][]string{{"MULTI"}, {"APPEND", diary, amount}, {"PEXPIRE", diary, strconv.Itoa(1 + chance.IntN(1000)), "NX"}}
+		case 2:
+			commands = append(commands, changeOfBitmaps(n)...)
 		}
 		f.send(m, asOneCommand(append(commands, []string{"EXEC"})), func() { f.bank(chance) })
 	})
+}
+
+// changeOfBitmaps returns a write to long bitmaps for some of the numbers below 100.
+func changeOfBitmaps(n int) [][]string {
+	one, other := bitmapPrefix+strconv.Itoa(n%2), bitmapPrefix+strconv.Itoa(1-n%2)
+	switch {
+	case n < 32:
+		return [][]string{{"BITFIELD", one, "INCRBY", "u1", strconv.Itoa(n / 4 << 29), "1"}}
+	case n < 36:
+		return [][]string{{"COPY", one, other, "REPLACE"}}
+	case n < 40:
+		return [][]string{{"RENAME", one, other}}
+	}
+	return nil
 }
 
 func (f *follower) send(m *Machine, command []string, then func()) {
@@ -211,7 +230,8 @@ func (f *follower) check() {
 	}
 	f.ended = true
 	for i := range accounts {
-		f.send(w.serving(f.chance), []string{"DEL", accountPrefix + strconv.Itoa(i), diaryPrefix + strconv.Itoa(i)}, func() {})
+		n := strconv.Itoa(i)
+		f.send(w.serving(f.chance), []string{"DEL", accountPrefix + n, diaryPrefix + n, bitmapPrefix + n}, func() {})
 	}
 	w.Until(4*w.replyTimeout(), idle)
 }

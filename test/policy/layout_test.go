@@ -229,7 +229,7 @@ var layout = map[string]struct {
 	},
 
 	"internal/sim/carts":  {pure, ""},
-	"internal/sim/mirror": {pure, "format history kv parts request resp slot statemachine store/memstore"},
+	"internal/sim/mirror": {pure, "format history kv longstring parts request resp slot statemachine store/memstore"},
 	"internal/sim/serial": {pure, "resp"},
 	"internal/sim": {
 		pure,

@@ -128,7 +128,7 @@ func (b *builder) run(ctx context.Context) (err error) {
 func (b *builder) collect(ctx context.Context) error {
 	b.Show("collecting the keys that have changed")
 	for at := (parts.Cursor{}); at.Section != parts.End; {
-		items, next, err := b.store.Page(at)
+		items, next, err := b.store.Page(at, b.base.ClusterFormat)
 		if err == nil {
 			err = b.addItems(ctx, items)
 		}

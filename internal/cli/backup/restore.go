@@ -65,6 +65,9 @@ func (b *Backup) Restore(ctx context.Context, node client.Login, o RestoreOption
 	if err == nil {
 		err = r.findStart(ctx)
 	}
+	if err == nil && content.bitmap != "" {
+		err = r.format.Require(format.LongBitmaps, "the bitmap at the "+content.bitmap)
+	}
 	if err == nil {
 		err = r.checkRoom(ctx, content)
 	}

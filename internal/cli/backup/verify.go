@@ -36,9 +36,12 @@ type Content struct {
 	// longestPart is the size of the longest part with the name of its key, which longestKey describes.
 	longestPart int
 	longestKey  string
+	// bitmap describes a key that is a parts.Bitmap, or is empty.
+	bitmap string
 
-	open     parts.Key  // the key whose next part follows
-	openHead parts.Head // of its latest part
+	open     parts.Key   // the key whose next part follows
+	openHead parts.Head  // of its latest part
+	openSpan *parts.Span // of the same part
 	isOpen   bool
 	timed    bool // the chunk has had a time
 	time     int64
@@ -145,11 +148,13 @@ func (c *Content) addKey(item parts.Item) error {
 		k, err = c.open, errors.New("its last part is missing")
 	case c.isOpen && (p.Number != c.openHead.Number+1 || p.Type != c.openHead.Type), !c.isOpen && p.Number != 0:
 		err = errors.New("a part is missing")
+	case c.isOpen && p.Span != nil && p.Span.From != c.openSpan.To:
+		err = errors.New("a part does not begin at the end of the one before")
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", describe(k), err)
 	}
-	c.open, c.openHead, c.isOpen = k, p.Head, !p.Last
+	c.open, c.openHead, c.openSpan, c.isOpen = k, p.Head, p.Span, !p.Last
 	if p.Last {
 		c.allKeys++
 	}
@@ -172,6 +177,9 @@ func (c *Content) addChosen(k parts.Key, h parts.Head) {
 		return
 	}
 	c.Keys++
+	if h.Type == parts.Bitmap && c.bitmap == "" {
+		c.bitmap = describe(k)
+	}
 	switch {
 	case hasExpired(h, c.time):
 		c.dead++

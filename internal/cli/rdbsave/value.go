@@ -82,6 +82,8 @@ func (f *file) addValue(v *value) error {
 	switch t := v.first.Type; t {
 	case parts.String:
 		f.addString(v)
+	case parts.Bitmap:
+		f.addBitmap(v)
 	case parts.List, parts.Set, parts.SortedSet, parts.Hash:
 		v.key.Kind = collections[t]
 		return f.addCollection(v)
@@ -109,6 +111,22 @@ func (f *file) addString(v *value) {
 	for text := range v.texts {
 		f.Bytes(text)
 	}
+}
+
+func (f *file) addBitmap(v *value) {
+	length := 0
+	for p := range v.parts {
+		length = p.Span.To
+	}
+	f.Bitmap(v.key, length, func(yield func(int, []byte) bool) {
+		for p := range v.parts {
+			for offset, run := range p.Span.Runs {
+				if !yield(offset, run) {
+					return
+				}
+			}
+		}
+	})
 }
 
 func (f *file) addCollection(v *value) error {

@@ -3,6 +3,7 @@ package scratch
 import (
 	"fmt"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/parts"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -76,14 +77,16 @@ func (s *Server) replay(commands []request.Command, now int64) error {
 	return nil
 }
 
-// Page returns the keys, libraries and indexes from a cursor on, about a MiB, as items of a backup.
-func (s *Server) Page(at parts.Cursor) (items []byte, next parts.Cursor, err error) {
+// Page returns the keys, libraries and indexes from a cursor on, about a MiB, as items of a backup for a cluster of some format.
+func (s *Server) Page(at parts.Cursor, f format.Number) (items []byte, next parts.Cursor, err error) {
 	if err := s.EndReplay(); err != nil {
 		return nil, at, err
 	}
 	if err = s.flush(); err == nil {
 		s.state.Time = epoch
-		items, next, err = s.applier.Freeze().Page(s.store, at, nil)
+		frozen := s.applier.Freeze()
+		frozen.Format = max(f, format.Oldest)
+		items, next, err = frozen.Page(s.store, at, nil)
 	}
 	if err != nil {
 		return nil, at, s.explain(err)

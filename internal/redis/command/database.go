@@ -26,6 +26,9 @@ func evalMove(v eval.View, args [][]byte, out []byte) []byte {
 	if !found || exists {
 		return resp.AppendInt(out, 0)
 	}
+	if problem := checkCopy(v, &r, args[1]); problem != "" {
+		return resp.AppendError(out, problem)
+	}
 	v.Select(from)
 	copyRecord(v, r, to, args[1])
 	keepExpired(v, &r, args[1], to, args[1])

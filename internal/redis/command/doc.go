@@ -20,6 +20,7 @@
 //     x86-64 ranges that cross 0x7f differ.
 //   - BITFIELD with OVERFLOW SAT stores the smallest value of a type in place of any smaller one. Redis stores the largest
 //     value if the number is near the minimum of 64 bits.
+//   - BITFIELD writes no field that ends behind 2³² bits.
 //   - BITOP reads at most 256 MiB.
 //   - Accesses are noted only under an LRU or LFU policy, and a log entry sees none (see Observer).
 //   - MEMORY USAGE returns the bytes that each replica stores.

@@ -8,8 +8,11 @@ import (
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/eval"
+	"github.com/quorddb/quord/internal/redis/longstring"
 	"github.com/quorddb/quord/internal/redis/rdb"
+	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/redis/types/str"
 )
 
 const (
@@ -26,6 +29,9 @@ func evalDump(v eval.View, args [][]byte, out []byte) []byte {
 	r, found := v.Get(args[1])
 	if !found {
 		return resp.AppendNull(out)
+	}
+	if problem := str.CheckReply(v, longstring.Len(&r)); problem != "" && r.Kind == record.String {
+		return resp.AppendError(out, problem)
 	}
 	start, t, m := len(out), typeOf[r.Kind], v.Memory()
 	tooLarge := t.LeastDump != nil && t.LeastDump(&r) > int64(m.Reply)

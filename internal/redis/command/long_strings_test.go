@@ -61,6 +61,9 @@ func TestPiecesChangeNoReply(t *testing.T) {
 		if i == 100 {
 			pieces.Rules = format.Number(2) // with long strings of format 1
 		}
+		if i == commands/2 {
+			pieces.Rules = format.LongBitmaps.Since // which deletes empty pieces
+		}
 		line := longStringCommand(r)
 		want, got := run(whole, words(line)), run(pieces, words(line))
 		if got != want && !(want[0] == '-' && strings.HasPrefix(got, strings.TrimSpace(want))) { // format 2 names --max-value
@@ -98,6 +101,40 @@ func TestLongStringsAreCompared(t *testing.T) {
 	} {
 		if got := run(v, words(c[0])); got != c[1]+"\r\n" {
 			t.Errorf("%.20s: %q, want %s", c[0], got, c[1])
+		}
+	}
+}
+
+// The commands on a long bitmap read its stored pieces. Their model is a short string with the same end.
+func TestTheEndOfALongBitmapIsLikeAShortString(t *testing.T) {
+	const size = 5 * longstring.PieceSize
+	const shift = 1<<29 - size
+	r, v := rand.New(rand.NewPCG(3, 4)), &memview.View{}
+	do := func(line string, values ...any) string { return run(v, words(fmt.Sprintf(line, values...))) }
+	bit := func() int { return min(max(8*longstring.PieceSize*r.IntN(6)+r.IntN(41)-20, 0), 8*size-1) }
+	do("SETBIT short %d 0", 8*size-1)
+	do("SETBIT long %d 0", 8*(shift+size)-1)
+	for range 1000 {
+		from, to, value := bit(), bit(), r.IntN(2)
+		if text := strings.Repeat("\x00\xff"[value:][:1], max(to-from, 0)/8); text != "" {
+			do("SETRANGE short %d %s", from/8, text)
+			do("SETRANGE long %d %s", shift+from/8, text)
+		} else {
+			do("SETBIT short %d %d", from, value)
+			do("SETBIT long %d %d", 8*shift+from, value)
+		}
+		from, to, value = bit()-8*size, bit()-8*size, r.IntN(2)
+		for _, read := range []string{
+			"BITCOUNT %s", fmt.Sprintf("BITCOUNT %%s %d %d BIT", from, to), "BITPOS %s 1",
+			fmt.Sprintf("BITPOS %%s %d %d %d BIT", value, from, to), fmt.Sprintf("BITPOS %%s %d %d", value, from>>3),
+		} {
+			want := number(t, []byte(strings.Trim(do(read, "short"), ":\r\n")))
+			if want >= 0 && strings.HasPrefix(read, "BITPOS") {
+				want += 8 * shift
+			}
+			if got := do(read, "long"); got != fmt.Sprintf(":%d\r\n", want) {
+				t.Fatalf("%s: %q, want %d", read, got, want)
+			}
 		}
 	}
 }

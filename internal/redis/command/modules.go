@@ -8,6 +8,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/parts"
 	"github.com/quorddb/quord/internal/redis/rdb"
+	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -64,13 +65,19 @@ func formatOfStore(args [][]byte) format.Number {
 			return format.Streams3.Since
 		}
 	}
-	if t := typeOfPart(args[3]); t != nil {
-		return t.Since()
-	}
-	return format.Oldest
+	_, since := typeOfPart(args[3])
+	return since
 }
 
-// typeOfPart returns the type of an encoded part, or nil.
-func typeOfPart(encoded []byte) *eval.Type {
-	return findType(func(t *eval.Type) bool { return t.Part == parts.TypeOf(encoded) })
+// typeOfPart returns the type of an encoded part, or nil. since is the first format with such parts.
+func typeOfPart(encoded []byte) (t *eval.Type, since format.Number) {
+	kind := parts.TypeOf(encoded)
+	if kind == parts.Bitmap {
+		return typeOf[record.String], format.LongBitmaps.Since
+	}
+	t = findType(func(t *eval.Type) bool { return t.Part == kind })
+	if t == nil {
+		return nil, format.Oldest
+	}
+	return t, t.Since()
 }

@@ -1,13 +1,16 @@
 package command
 
 import (
+	"cmp"
 	"slices"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/parts"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
 	indexes "github.com/quorddb/quord/internal/redis/search/catalog"
+	"github.com/quorddb/quord/internal/redis/types/str"
 )
 
 // pageWeight is the weight (see parts.Size) from which a page of a backup takes no further part. A key that is skipped counts, too.
@@ -23,7 +26,7 @@ func evalParts(v eval.View, args [][]byte, out []byte) []byte {
 	case len(args[2]) > eval.MaxPattern:
 		return resp.AppendError(out, eval.PatternTooLong(args[2]))
 	}
-	p := page{view: v, at: at, pattern: args[2]}
+	p := page{view: v, at: at, pattern: args[2], format: cmp.Or(v.ScriptLimits().Format, v.Format())}
 	if at.Section == parts.Libraries {
 		for _, text := range (catalog{v}).texts() {
 			p.items = parts.Item{Kind: parts.LibraryItem, Body: text}.Append(p.items)
@@ -43,6 +46,7 @@ func evalParts(v eval.View, args [][]byte, out []byte) []byte {
 // page collects the parts of keys.
 type page struct {
 	view    eval.View
+	format  format.Number // of the tablet, whose release must be able to read the page
 	pattern []byte
 	at      parts.Cursor // of the next part
 	part    parts.Builder
@@ -80,9 +84,12 @@ func (p *page) addKey(key []byte, r *record.Record) bool {
 		if r.Expired(p.view.Now()) || len(p.pattern) > 0 && !eval.Match(p.pattern, key) {
 			return true
 		}
-		t := typeOf[r.Kind]
-		p.part.Begin(t.Part, p.at.Part, r.ExpireAt)
-		last := t.NextPart(p.view, key, r, &p.part, &p.at.Within)
+		kind, next := typeOf[r.Kind].Part, typeOf[r.Kind].NextPart
+		if str.HasSpans(p.format, key, r) {
+			kind, next = parts.Bitmap, str.NextSpan
+		}
+		p.part.Begin(kind, p.at.Part, r.ExpireAt)
+		last := next(p.view, key, r, &p.part, &p.at.Within)
 		if p.part.Weight() > 0 { // all fields of a hash may have expired
 			p.makeRoom()
 			p.items = parts.Key{Database: p.at.Section, Name: key, Part: p.part.End(last)}.AppendItem(p.items)

@@ -6,8 +6,10 @@ import (
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/eval"
+	"github.com/quorddb/quord/internal/redis/longstring"
 	"github.com/quorddb/quord/internal/redis/parts"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/redis/types/str"
 )
 
 // Revealer is a View in which a key can be built from several parts. Until the last one, its record is unfinished, and other
@@ -23,7 +25,7 @@ const unfinishedFor = 24 * 60 * 60 * 1000
 const errNoEarlierPart = "NOPART the earlier parts of this key are not stored: begin it again"
 
 // evalQuordStore implements QUORD.STORE key time piece [piece ...]. The pieces together are a part of the key (package parts). The
-// first part replaces the key, and the last one makes it visible. A part that an unfinished key has already is ignored.
+// first part replaces the key, and the last one makes it visible (but see growsVisibly). A part that an unfinished key has already is ignored.
 // View.MaxValue does not apply, because the key may have been stored under a higher limit.
 //
 // If time is not 0, the expiries are later by as much as the tablet's time is. The reply is 1, or 0 if the key has expired.
@@ -35,8 +37,8 @@ func evalQuordStore(v eval.View, args [][]byte, out []byte) []byte {
 	since, ok := resp.ParseInt(args[2])
 	var p parts.Part
 	var err error
-	t := typeOfPart(encoded)
-	if kind := parts.TypeOf(encoded); kind != 0 && (t == nil || t.Since() > v.Format()) {
+	t, needs := typeOfPart(encoded)
+	if kind := parts.TypeOf(encoded); kind != 0 && (t == nil || needs > v.Format()) {
 		err = kind.Unknown()
 	} else {
 		p, err = parts.ParseWhile(encoded, func() bool { v.Hold(decodedBytes); return true })
@@ -63,6 +65,10 @@ func evalQuordStore(v eval.View, args [][]byte, out []byte) []byte {
 	}
 	problem := errNoEarlierPart
 	switch {
+	case growsVisibly(v, &p):
+		if stored == 0 && continuesBitmap(v, key, &p) { // otherwise history was off for the earlier parts
+			problem = storePart(v, t, key, &p)
+		}
 	case p.Number < stored:
 		undo()
 		return resp.AppendInt(out, 1)
@@ -77,6 +83,22 @@ func evalQuordStore(v eval.View, args [][]byte, out []byte) []byte {
 		v.Notify(eval.GenericEvent, "restore", key)
 	}
 	return resp.AppendInt(out, 1)
+}
+
+// growsVisibly reports whether a part belongs to a bitmap that the history cannot record at once. Each of its parts is then an ordinary
+// write. A hidden key would be missing in a backup, and the changes after that backup would have only its later parts.
+func growsVisibly(v eval.View, p *parts.Part) bool {
+	if p.Span == nil || p.Span.Weight <= uint64(str.MostWeight(v)) {
+		return false
+	}
+	recorded, ok := v.(Recorded)
+	return ok && recorded.Recorder() != nil
+}
+
+// continuesBitmap reports whether a key has the bytes before the span of a part.
+func continuesBitmap(v eval.View, key []byte, p *parts.Part) bool {
+	s, _, _ := longstring.Open(v, key) // it is empty for another type
+	return s.Len() >= p.Span.From
 }
 
 // shiftExpiries adds milliseconds to the expiries of a key and its fields.
@@ -105,6 +127,8 @@ func storePart(v eval.View, t *eval.Type, key []byte, p *parts.Part) (problem st
 	}
 	r, _ := v.Get(key)
 	switch {
+	case !p.Last && growsVisibly(v, p):
+		r.ExpireAt = v.Now() + unfinishedFor
 	case !p.Last:
 		r.Unfinished, r.ExpireAt = p.Number+1, v.Now()+unfinishedFor
 	case r.ExpireAt == p.ExpireAt:

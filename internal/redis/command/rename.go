@@ -9,6 +9,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/longstring"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/redis/types/str"
 )
 
 func evalRename(v eval.View, args [][]byte, out []byte) []byte {
@@ -109,12 +110,23 @@ func evalCopy(v eval.View, args [][]byte, out []byte) []byte {
 	if !found || taken && !replace {
 		return resp.AppendInt(out, 0)
 	}
+	if problem := checkCopy(v, &r, args[2]); problem != "" {
+		return resp.AppendError(out, problem)
+	}
 	copyRecord(v, r, to, args[2])
 	keepExpired(v, &r, args[1], to, args[2])
 	v.Select(to)
 	v.Notify(eval.GenericEvent, "copy_to", args[2])
 	v.Select(from)
 	return resp.AppendInt(out, 1)
+}
+
+// checkCopy returns the error text if a record is a bitmap that is too large for a copy to a key, or "".
+func checkCopy(v eval.View, r *record.Record, key []byte) (problem string) {
+	if !longstring.HasPieces(r) {
+		return ""
+	}
+	return str.CheckCopy(v, longstring.Len(r), func() int { return longstring.Weight(key, r) })
 }
 
 // copyRecord stores a copy of a record of the selected database, with its elements, under a key of the database to.

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/command/memview"
 	"github.com/quorddb/quord/internal/redis/eval"
 )
@@ -19,7 +20,7 @@ var update = flag.Bool("update", false, "write the replies into the stories inst
 // story runs a script. Each line is a command, and the indented line after it is the reply. "at N" sets the tablet's
 // time in milliseconds, "max N" sets the limit of values, "sweep N" removes at most N expired keys,
 // and "data" shows the tablet's contents. "exec KEY=VERSION ; COMMAND ; COMMAND" executes a transaction with watched keys.
-// Arguments may be quoted as in Go.
+// "format N" chooses the format. Arguments may be quoted as in Go.
 type story struct{ view *memview.View }
 
 func newStory() *story { return &story{&memview.View{Time: 1_000_000}} }
@@ -36,6 +37,9 @@ func (s *story) tell(t *testing.T, line string) string {
 		return ""
 	case "max":
 		s.view.Max = int(number(t, args[1]))
+		return ""
+	case "format":
+		s.view.Rules = format.Number(number(t, args[1]))
 		return ""
 	case "exec":
 		args = transaction(t, args[1:])

@@ -26,6 +26,7 @@ type String struct {
 type piece struct {
 	number  int
 	bytes   []byte
+	stored  bool // before the command
 	changed bool // bytes is a copy
 }
 
@@ -94,6 +95,9 @@ func (s *String) Append(dst []byte, from, to int) []byte {
 
 // scan is like Append, and faster for many pieces.
 func (s *String) scan(dst []byte, from, to int) []byte {
+	if to-from > MaxPlain && s.store.Format().Has(format.LongBitmaps) {
+		s.store.Hold(to - from)
+	}
 	if c, limits := s.store.(Copier); limits {
 		c.WillCopy(s.key, to-from, s.Len())
 	}
@@ -112,7 +116,7 @@ func (s *String) piece(n int) *piece {
 		return p
 	}
 	p := &piece{number: n}
-	p.bytes, _ = s.elements.Get(pieceKey(n))
+	p.bytes, p.stored = s.elements.Get(pieceKey(n))
 	switch {
 	case s.first == nil:
 		s.first = p
@@ -179,11 +183,24 @@ func (s *String) change(n, size int) []byte {
 func (s *String) Save() {
 	if s.elements != nil {
 		for _, n := range s.changed {
-			s.elements.Put(pieceKey(n), s.piece(n).bytes)
+			s.savePiece(s.piece(n))
 		}
 		s.record.Value = s.head.encode()
 	}
 	s.record.Version = 0
 	s.store.Stamp(record.KeyEdited, s.key, nil)
 	s.store.Put(s.key, s.record)
+}
+
+// savePiece stores a changed piece, or deletes it if it has only zeros.
+func (s *String) savePiece(p *piece) {
+	if !isEmpty(p.bytes) || !s.store.Format().Has(format.LongBitmaps) {
+		s.elements.Put(pieceKey(p.number), p.bytes)
+		return
+	}
+	s.head.pieces--
+	s.head.bytes -= len(p.bytes) + pieceOverhead
+	if p.stored {
+		s.elements.Delete(pieceKey(p.number))
+	}
 }

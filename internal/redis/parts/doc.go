@@ -45,6 +45,9 @@
 //	8 Bloom       the header, and then pieces of the filter (text each); see package types/sparse
 //	9 to 11       the same for a cuckoo filter, a count-min sketch and a top-k list
 //
+// The type 32, a bitmap, is a string whose parts leave out zeros. A part has the Weight, From and To of a Span, and then each run of bytes as
+// its offset and a text.
+//
 // An ID consists of two numbers. A part of a stream repeats the group that it continues.
 //
 // The package is pure. Decoded values alias their input.

@@ -50,6 +50,8 @@ type Part struct {
 	Messages  []collection.Message
 	// Counters is set in the last part of a stream.
 	Counters *Counters
+	// Span is set in each part of a Bitmap.
+	Span *Span
 }
 
 // Entry is an entry of a stream. Fields has its fields and values in turn.
@@ -110,7 +112,7 @@ func parseHead(r *codec.Reader) (Head, error) {
 	kind, last := Type(r.Byte()), r.Byte()
 	h := Head{Type: kind, Last: last == 1, Number: r.Uvarint(), ExpireAt: decodeTime(r)}
 	switch {
-	case kind > TopK:
+	case kind > TopK && kind != Bitmap:
 		return Head{}, kind.Unknown()
 	case r.Failed() || kind == 0 || last > 1:
 		return Head{}, fmt.Errorf("the beginning of a value is %w", ErrDamaged)
@@ -130,6 +132,10 @@ func ParseWhile(b []byte, hasRoom func() bool) (p Part, err error) {
 	if p.Type == String {
 		p.Texts = [][]byte{r.Rest()}
 		return p, nil
+	}
+	if p.Type == Bitmap {
+		err = p.parseSpan(&r)
+		return p, err
 	}
 	for more := true; more; more = len(r.Rest()) > 0 {
 		if !hasRoom() {

@@ -87,6 +87,7 @@ func FuzzDecode(f *testing.F) {
 	for text := range written {
 		f.Add(Key{Database: 3, Name: []byte("k"), Part: []byte(text)}.AppendItem(nil))
 	}
+	f.Add(Key{Name: []byte("k"), Part: []byte(bitmapHead + bitmapRuns)}.AppendItem(nil))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if c, err := DecodeCursor(b); err == nil {
 			if again, err := DecodeCursor(c.Append(nil)); err != nil || again != c {

@@ -247,6 +247,8 @@ type Parts struct {
 	Stream  func(*StreamInfo) bool // after the entries
 	// Expiring takes the members of a set that have an expiry, in milliseconds since 1970.
 	Expiring func(member []byte, at int64) bool
+	// Long takes the next bytes of a string whose length is above 32 MiB. If it is nil, Element gets the whole string.
+	Long func(length, offset int, b []byte) bool
 }
 
 // Value reads the value of the latest record.
@@ -273,9 +275,7 @@ func (f *File) Value(p Parts) error {
 			p.Element(payload)
 		}
 	case kind == String:
-		if text := r.name(); r.err == nil {
-			p.Element(text)
-		}
+		r.wholeOrLong(p)
 	case kind == List || kind == Set:
 		r.elements(f.encoding, func(e []byte) bool { return took(p.Element(e)) })
 	case kind == SortedSet:

@@ -36,6 +36,9 @@ type reader struct {
 	source *source
 	// skipping is set while a text of a file that exceeds left is skipped, and no error. skipped is set after such a text.
 	skipping, skipped bool
+	// long is Parts.Long while the value of a string is read. passed is set if it has got that value.
+	long   func(length, offset int, b []byte) bool
+	passed bool
 	// templates are those of a file, by id.
 	templates map[uint64]template
 }
@@ -136,7 +139,7 @@ func (r *reader) text(t *text) {
 	t.set(nil)
 	n, form := r.length()
 	if !form {
-		if !r.skip(n, n) && r.reserve(n) {
+		if !r.skip(n, n) && !r.pass(n, n, false) && r.reserve(n) {
 			t.set(r.take(int(n)))
 		}
 		return
@@ -156,7 +159,7 @@ func (r *reader) text(t *text) {
 		}
 	case compressedText:
 		from, to := r.number(), r.number()
-		if to/maxExpansion <= from && r.skip(from, to) {
+		if to/maxExpansion <= from && (r.skip(from, to) || r.pass(from, to, true)) {
 			return
 		}
 		if !r.has(from) || to > maxExpansion*from {

@@ -31,7 +31,7 @@ var chosen = []struct {
 	names string
 }{
 	{newValues, `set setex psetex setnx getset mset msetnx msetex incr incrby decr decrby incrbyfloat increx bitop pfmerge quord.put
-		del unlink getdel delex delifeq quord.del copy move restore quord.store _rescue cms.merge
+		del unlink getdel delex delifeq quord.del copy move restore _rescue cms.merge
 		sort sdiffstore sinterstore sunionstore zdiffstore zinterstore zunionstore zrangestore georadius georadiusbymember geosearchstore`},
 	{form{after: (*call).asSent}, `append setrange setbit bitfield pfadd hset hmset hdel
 		lpush rpush lpushx rpushx lpop rpop linsert lrem lset ltrim sadd srem
@@ -44,6 +44,7 @@ var chosen = []struct {
 		cms.initbydim cms.initbyprob cms.incrby cms.loadchunk topk.reserve topk.add topk.incrby topk.loadchunk`},
 	{form{after: (*call).expiry}, `expire pexpire expireat pexpireat persist getex`},
 	{form{after: (*call).renamed}, `rename renamenx`},
+	{form{before: (*call).beforePart, after: (*call).partStored}, `quord.store`},
 	{form{after: (*call).oneField}, `hsetnx hincrby hincrbyfloat`},
 	{form{after: (*call).fieldsSet}, `hsetex`},
 	{form{after: (*call).fieldExpiries}, `hexpire hpexpire hexpireat hpexpireat hpersist hgetex hgetdel`},

@@ -202,6 +202,7 @@ type call struct {
 	groups  []groupBefore
 	wide    bool // see json.Calculate
 	indexes []byte
+	visible bool
 }
 
 // add appends a command on the database of the write.

@@ -47,6 +47,10 @@ func (c *call) setString(database uint8, key, value []byte, expireAt int64) {
 func (c *call) wholeValue(v eval.View, key []byte) {
 	database := v.Selected()
 	r, found := v.Get(key)
+	if c.isBitmap(key, &r) {
+		c.bitmap(v, key, &r)
+		return
+	}
 	if r.Kind != record.String || !found {
 		c.emit(database, "DEL", key)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/history"
 	"github.com/quorddb/quord/internal/redis/parts"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -31,6 +32,7 @@ type Frozen struct {
 	Time      int64
 	Sizes     Sizes
 	History   history.ID
+	Format    format.Number // of the clusters that can restore the pages; 0 means the newest
 	databases DatabaseOrder
 }
 
@@ -40,7 +42,7 @@ func (a *Applier) Freeze() *Frozen {
 	if !ok {
 		return nil
 	}
-	return &Frozen{Data: data, Time: a.state.Time, Sizes: a.state.Sizes, History: a.state.history.ID, databases: a.state.Databases}
+	return &Frozen{Data: data, Time: a.state.Time, Sizes: a.state.Sizes, History: a.state.history.ID, Format: a.state.Format(), databases: a.state.Databases}
 }
 
 // Page returns the items of the tablet from a cursor on, about a MiB, and the next cursor. store must show the moment of Freeze. Only
@@ -70,7 +72,7 @@ func (f *Frozen) Page(store kv.Reader, at parts.Cursor, pattern []byte) (items [
 
 // evaluate reads keys or libraries in the same way as the commands of clients.
 func (f *Frozen) evaluate(store kv.Reader, at parts.Cursor, pattern []byte) (items []byte, next parts.Cursor, err error) {
-	r := ReadContext{State: store, Time: f.Time, Recorded: f.Time, Databases: f.databases, Sizes: &f.Sizes}
+	r := ReadContext{State: store, Time: f.Time, Recorded: f.Time, Databases: f.databases, Sizes: &f.Sizes, Format: f.Format}
 	if f.History != 0 { // the changes after the cut may use an expired key, as a hint does
 		r.Time, r.Recorded = 0, 0
 	}

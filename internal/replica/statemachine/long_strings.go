@@ -17,7 +17,8 @@ func (v *readView) WillCopy(key []byte, size, length int) {
 	if v.maxWork > 0 && v.work+size > v.maxWork {
 		v.fail(errSlow)
 	}
-	if v.r.Lend && v.r.Shared.Strings == nil && size >= longCopy || v.copies && size >= eval.LongValue {
+	shares := v.r.Shared.Strings != nil && size <= longstring.MaxPlain
+	if v.r.Lend && !shares && size >= longCopy || v.copies && size >= eval.LongValue {
 		v.r.Long = true
 		v.fail(errLong)
 	}

@@ -1,11 +1,13 @@
 package statemachine
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/parts"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/storage/kv"
 	"github.com/quorddb/quord/internal/storage/store/memstore"
@@ -134,5 +136,66 @@ func TestReadersShareALongString(t *testing.T) {
 	m.do(commandOf("SETRANGE k 2000000 y"))
 	if third := get(); &first[0] != &second[0] || first[2000000] != 'x' || third[2000000] != 'y' {
 		t.Errorf("the readers have %p, %p and %p, which end with %c and %c", first, second, third, first[2000000], third[2000000])
+	}
+}
+
+func TestTheZerosOfABitmapCostNothing(t *testing.T) {
+	m := newMeteredTablet(t)
+	for _, line := range []string{
+		"SETBIT k 4294967295 1", "SETBIT k 401414245 1", "BITCOUNT k", "BITPOS k 1", "BITPOS k 0 -1", "COPY k l", "RENAME l m", "MOVE m 1",
+		"SETBIT a 8000000 1", "BITOP OR b a a", "SETRANGE k 100000000 " + strings.Repeat("\x00", 100_000),
+	} {
+		m.read, m.written = 0, 0
+		if reply := m.do(commandOf(line)); reply[0] == '-' || m.read > 8<<10 || m.written > 8<<10 {
+			t.Errorf("%.40s reads %d bytes, writes %d, and answers %q", line, m.read, m.written, reply)
+		}
+	}
+	m.do(commandOf("BITFIELD k SET u1 4294967295 0 SET u1 401414245 0"))
+	if usage := m.do(commandOf("MEMORY USAGE k")); len(usage) > len(":99\r\n") || m.do(commandOf("STRLEN k")) != ":536870912\r\n" {
+		t.Errorf("a bitmap without bits has another length, or takes the bytes %q", usage)
+	}
+}
+
+// No command copies a whole bitmap beyond its memory, or takes a part for the whole.
+func TestReadersOfAWholeBitmapRefuse(t *testing.T) {
+	m := newMeteredTablet(t)
+	m.do(commandOf("SETBIT k 4294967295 1"))
+	m.do(commandOf("RPUSH names k"))
+	for _, line := range []string{
+		"GET k", "GETRANGE k 0 -1", "DUMP k", "MGET k", "GETDEL k", "GETSET k v", "SET k v GET", "GETEX k PX 1", "DIGEST k", "INCR k", "LCS k k",
+		"DELEX k IFDNE 0123456789abcdef", "PFADD k a", "BITOP NOT k k", "SORT_RO names BY nosort GET *",
+	} {
+		c := commandOf(line)
+		replies := [][]byte{[]byte(m.do(c))}
+		if !c.Spec.IsWrite() {
+			m.long.Running.Memory.Store(256)
+			replies, _ = NewData(slot.All).Read(&ReadContext{State: m.store, Known: &m.long}, []request.Command{c}, replies)
+		}
+		for _, reply := range replies {
+			if reply[0] != '-' || !strings.Contains(string(reply), "command-memory-limit") {
+				t.Errorf("%s: %.100q", line, reply)
+			}
+		}
+		if bit := m.do(commandOf("GETBIT k 4294967295")); bit != ":1\r\n" {
+			t.Fatalf("after %s, the bit is %q", line, bit)
+		}
+	}
+}
+
+// Until the format is raised, the last release can read each backup.
+func TestOnlyFormat6HasBitmapsInBackups(t *testing.T) {
+	for f, want := range map[format.Number]parts.Type{format.LongBitmaps.Since - 1: parts.String, format.LongBitmaps.Since: parts.Bitmap} {
+		m := newMeteredTablet(t)
+		m.state.raised = f
+		m.do(commandOf("SETBIT k 4000000 1"))
+		items, _, err := m.applier.Freeze().Page(m.store, parts.Cursor{}, nil)
+		item, _, err2 := parts.Cut(items)
+		k, err3 := item.Key()
+		if err := errors.Join(err, err2, err3); err != nil || parts.TypeOf(k.Part) != want {
+			t.Errorf("format %d has a part of the type %d: %v", f, parts.TypeOf(k.Part), err)
+		}
+		if reply := m.do(words("QUORD.STORE", "l", "0", "\x20\x01\x00\x00\x00\x00\x09")); (reply == ":1\r\n") != (want == parts.Bitmap) {
+			t.Errorf("format %d answers %q to a part of a bitmap", f, reply)
+		}
 	}
 }

@@ -406,7 +406,7 @@ func TestAnotherHistoryEndsCursors(t *testing.T) {
 // A transaction of any size arrives whole, in replies of a bounded size. MATCH leaves out other keys, but no flush.
 func TestLargeTransactionsAndPatterns(t *testing.T) {
 	s, replayed := newSource(t, slot.All), mirror.New(slot.All)
-	s.do("setrange big 10000000 x")
+	s.do("set big " + strings.Repeat("x", 10000001))
 	s.replay(replayed)
 	s.do("copy big copied")
 	reply, err := s.read(nil)
@@ -498,8 +498,8 @@ func TestTooLargeChangesAreGaps(t *testing.T) {
 		}
 	}
 	s := newSource(t, slot.All)
-	s.do("setrange big 27000000 x")
-	copies := eval.Transaction{Commands: slices.Repeat([]eval.Command{line("copy big copied replace")}, 5)}
+	s.do("bf.reserve big 0.01 700000") // its copies are recorded with their zeros
+	copies := eval.Transaction{Commands: slices.Repeat([]eval.Command{line("copy big copied replace")}, 170)}
 	wantGap(s, request.NewCommand(copies.Encode(true)...))
 
 	s = newSource(t, slot.Range{End: slot.Count / 2})

@@ -15,6 +15,7 @@ import (
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/history"
+	"github.com/quorddb/quord/internal/redis/longstring"
 	"github.com/quorddb/quord/internal/redis/parts"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -30,6 +31,8 @@ type Tablet struct {
 	Applier *statemachine.Applier
 	// Index is that of the latest entry.
 	Index uint64
+	// Memory is that of the next entries.
+	Memory uint64
 }
 
 // New returns an empty tablet in the newest format.
@@ -46,7 +49,7 @@ func (t *Tablet) Apply(kind statemachine.Kind, time int64, commands ...request.C
 	t.State.Time = time
 	r, err := t.Applier.Apply(t.Index, &statemachine.Entry{
 		Kind: kind, ID: statemachine.RequestID{Boot: 1, Number: t.Index, Low: t.Index}, Time: time, Seed: t.Index, MaxValue: 32 << 20,
-		Layout: t.State.Layout().Number(), Commands: commands,
+		Layout: t.State.Layout().Number(), Memory: t.Memory, Commands: commands,
 	}, true)
 	return r, errors.Join(err, r.Failure, t.Flush())
 }
@@ -207,6 +210,9 @@ func (k Keys) AddItems(items []byte) (err error) {
 
 // describe leaves out what history does not keep: when consumers were seen, and what a stream knows of its producers.
 func describe(p *parts.Part) string {
+	if p.Span != nil || p.Type == parts.String && (p.Number > 0 || len(p.Texts[0]) >= longstring.Long) {
+		return describeLongString(p)
+	}
 	var b []byte
 	if p.Number == 0 {
 		b = fmt.Appendf(b, "type %d, expiry %d\n", p.Type, p.ExpireAt)
@@ -247,6 +253,29 @@ func describe(p *parts.Part) string {
 	}
 	if p.Counters != nil {
 		b = fmt.Appendf(b, "%+v\n", *p.Counters)
+	}
+	return string(b)
+}
+
+// describeLongString has a line for each piece that is not empty. So it does not matter which zeros a tablet stores.
+func describeLongString(p *parts.Part) string {
+	span := p.Span
+	if span == nil {
+		from := int(p.Number) * parts.StringSize
+		span = &parts.Span{From: from, To: from + len(p.Texts[0])}
+		span.Add(from, p.Texts[0])
+	}
+	var b []byte
+	for offset, run := range span.Runs {
+		for piece := range slices.Chunk(run, longstring.PieceSize) {
+			if text := bytes.TrimRight(piece, "\x00"); len(text) > 0 {
+				b = fmt.Appendf(b, "%d %x\n", offset, text)
+			}
+			offset += len(piece)
+		}
+	}
+	if p.Last {
+		b = fmt.Appendf(b, "a string of %d bytes, expiry %d\n", span.To, p.ExpireAt)
 	}
 	return string(b)
 }

@@ -332,16 +332,17 @@ func (s *Sequence) offset() []byte {
 	return strconv.AppendInt(nil, int64(s.rand.IntN(40)-12), 10)
 }
 
-// bitOffset returns the position of a bit, usually a small one.
+// bitOffset returns the position of a bit, usually a small one. No field at it ends between MaxValue and 2³² bits, because a low
+// limit of values bounds only the bitmaps of Redis.
 func (s *Sequence) bitOffset() []byte {
 	switch s.rand.IntN(14) {
 	case 0:
 		return []byte(choose(s, edges))
 	case 1:
 		if s.oneIn(10) {
-			return strconv.AppendInt(nil, int64(8*s.cfg.MaxValue-1-s.rand.IntN(20)), 10)
+			return strconv.AppendInt(nil, int64(8*s.cfg.MaxValue-64-s.rand.IntN(20)), 10)
 		}
-		return strconv.AppendInt(nil, int64(8*s.cfg.MaxValue+s.rand.IntN(20)), 10)
+		return strconv.AppendInt(nil, 1<<32+int64(s.rand.IntN(20)), 10)
 	}
 	return strconv.AppendInt(nil, int64(s.rand.IntN(200)), 10)
 }

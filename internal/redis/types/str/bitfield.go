@@ -199,7 +199,7 @@ func reachOfBitField(args [][]byte, f format.Number) int {
 }
 
 func bitField(v eval.View, args [][]byte, readOnly bool, out []byte) []byte {
-	ops, size, problem := parseFieldOps(args[2:], v.MaxValue())
+	ops, size, problem := parseFieldOps(args[2:], maxBitmap(v))
 	if problem == errBitOffset {
 		if _, _, inRedis := parseFieldOps(args[2:], eval.RedisMaxValue); inRedis != errBitOffset {
 			problem = eval.WithMaxValue(v, problem)
@@ -210,6 +210,8 @@ func bitField(v eval.View, args [][]byte, readOnly bool, out []byte) []byte {
 		return resp.AppendError(out, problem)
 	case readOnly && size > 0:
 		return resp.AppendError(out, errFieldRO)
+	case size > eval.RedisMaxValue: // Redis lets the last field stick out, but no command could copy such a string
+		return resp.AppendError(out, errBitOffset)
 	}
 	s, _, ok := longstring.Open(v, args[1])
 	if !ok {

@@ -7,7 +7,6 @@ import (
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/longstring"
-	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -80,10 +79,13 @@ func evalBitOp(v eval.View, args [][]byte, out []byte) []byte {
 		c.add(s.Bytes(0, s.Len()))
 	}
 	value, existed := c.result(), false
+	if problem := CheckCopy(v, len(value), func() int { return longstring.WeightOf(args[2], value) }); problem != "" {
+		return resp.AppendError(out, problem)
+	}
 	if len(value) == 0 {
 		existed = eval.Remove(v, args[2])
 	} else {
-		longstring.Put(v, args[2], record.Record{Kind: record.String, Value: value})
+		longstring.PutSparse(v, args[2], value)
 	}
 	eval.NotifyStored(v, eval.StringEvent, "set", args[2], len(value), existed)
 	return resp.AppendInt(out, int64(len(value)))

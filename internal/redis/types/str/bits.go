@@ -43,7 +43,7 @@ func bitAt(b []byte, offset int64) byte {
 }
 
 func evalGetBit(v eval.View, args [][]byte, out []byte) []byte {
-	offset, ok := bitOffset(args[2], v.MaxValue())
+	offset, ok := bitOffset(args[2], maxBitmap(v))
 	if !ok {
 		return resp.AppendError(out, badBitOffset(v, args[2]))
 	}
@@ -56,7 +56,7 @@ func evalGetBit(v eval.View, args [][]byte, out []byte) []byte {
 }
 
 func evalSetBit(v eval.View, args [][]byte, out []byte) []byte {
-	offset, ok := bitOffset(args[2], v.MaxValue())
+	offset, ok := bitOffset(args[2], maxBitmap(v))
 	if !ok {
 		return resp.AppendError(out, badBitOffset(v, args[2]))
 	}
@@ -170,6 +170,9 @@ func evalBitCount(v eval.View, args [][]byte, out []byte) []byte {
 	}
 	s := longstring.Of(v, args[1], r)
 	part := newBitRange(start, end, unit, s.Len())
+	if readsStored(v, &s) {
+		return resp.AppendInt(out, part.countStored(&s))
+	}
 	var b []byte
 	if s.HasPieces() && (part.end-part.start)/8 > int64(s.Len()/2) { // a copy of all costs little more
 		b = shared(v, args[1], r)
@@ -177,8 +180,7 @@ func evalBitCount(v eval.View, args [][]byte, out []byte) []byte {
 	if b == nil {
 		part, b = part.read(&s)
 	}
-	before, b, behind := part.whole(b, 0)
-	return resp.AppendInt(out, int64(bits.OnesCount8(before)+ones(b)+bits.OnesCount8(behind)))
+	return resp.AppendInt(out, part.count(b))
 }
 
 // ones returns the number of bits that are set.
@@ -233,7 +235,12 @@ func evalBitPos(v eval.View, args [][]byte, out []byte) []byte {
 	if part.start == part.end {
 		return resp.AppendInt(out, -1)
 	}
-	at := part.search(&s, byte(bit), func() []byte { return shared(v, args[1], r) })
+	var at int64
+	if readsStored(v, &s) {
+		at = part.findStored(&s, byte(bit))
+	} else {
+		at = part.search(&s, byte(bit), func() []byte { return shared(v, args[1], r) })
+	}
 	if at == part.end && (bit == 1 || len(args) > 4) {
 		at = -1 // without an end, the zeros behind the string count
 	}

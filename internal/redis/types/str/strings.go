@@ -74,6 +74,9 @@ func appendValue(v eval.View, key, out []byte) (_ []byte, found, ok bool) {
 	case r.Kind != record.String:
 		return resp.AppendError(out, eval.ErrWrongType), true, false
 	case longstring.HasPieces(&r):
+		if problem := CheckReply(v, longstring.Len(&r)); problem != "" {
+			return resp.AppendError(out, problem), true, false
+		}
 		return appendShared(v, key, r, out), true, true
 	}
 	return eval.AppendLong(v, out, r.Value), true, true
@@ -90,7 +93,7 @@ func appendShared(v eval.View, key []byte, r record.Record, out []byte) []byte {
 // shared returns the copy that all readers have of the string with pieces in the record of key, or nil if the View shares none.
 func shared(v eval.View, key []byte, r record.Record) []byte {
 	s, can := v.(eval.Sharer)
-	if !can || longstring.Len(&r) < eval.LongValue {
+	if !can || longstring.Len(&r) < eval.LongValue || longstring.Len(&r) > longstring.MaxPlain {
 		return nil
 	}
 	return s.Share(key, r, func() []byte { return joinPieces(v, key, r) })
@@ -206,6 +209,9 @@ func evalGetRange(v eval.View, args [][]byte, out []byte) []byte {
 		return resp.AppendBulk(out, "")
 	}
 	from, to := int(start), int(end)+1
+	if problem := CheckReply(v, to-from); problem != "" {
+		return resp.AppendError(out, problem)
+	}
 	if s.HasPieces() || to-from < s.Len()/2 { // lending a small part would keep the whole value in memory
 		return appendPart(&s, from, to, out)
 	}
@@ -251,7 +257,8 @@ func evalSetRange(v eval.View, args [][]byte, out []byte) []byte {
 	if offset > int64(eval.RedisMaxValue-len(patch)) {
 		return resp.AppendError(out, eval.ErrTooLong)
 	}
-	if offset > int64(v.MaxValue()-len(patch)) {
+	inside := offset <= int64(s.Len()-len(patch)) && v.Format().Has(format.LongBitmaps)
+	if offset > int64(v.MaxValue()-len(patch)) && !inside {
 		return resp.AppendError(out, eval.WithMaxValue(v, eval.ErrTooLong))
 	}
 	length := max(s.Len(), int(offset)+len(patch))

@@ -40,7 +40,7 @@ func dumpString(v eval.View, key []byte, r *record.Record, out []byte) []byte {
 }
 
 func restoreString(v eval.View, key []byte, value *rdb.Value) {
-	longstring.Put(v, key, record.Record{Kind: record.String, Value: value.Text()})
+	longstring.PutSparse(v, key, value.Text())
 }
 
 func nextStringPart(v eval.View, key []byte, r *record.Record, b *parts.Builder, at *[4]uint64) (last bool) {
@@ -52,6 +52,9 @@ func nextStringPart(v eval.View, key []byte, r *record.Record, b *parts.Builder,
 }
 
 func addStringPart(v eval.View, key []byte, p *parts.Part) (problem string) {
+	if p.Span != nil {
+		return addSpan(v, key, p.Span)
+	}
 	if p.Number == 0 {
 		longstring.Put(v, key, record.Record{Kind: record.String, ExpireAt: p.ExpireAt, Value: p.Texts[0]})
 		return ""
