@@ -88,6 +88,8 @@ func TestTheWayBackToRedis(t *testing.T) {
 				"XREADGROUP GROUP g b COUNT 3 STREAMS stream >; XREADGROUP GROUP g a COUNT 2 STREAMS stream >; XGROUP CREATE empty g 0 MKSTREAM; "
 			reads := "DBSIZE; GET old; GET long; PEXPIRETIME brief; LRANGE list 0 -1; SMEMBERS set; ZRANGE zset 0 -1 WITHSCORES; HGETALL hash; " +
 				"XRANGE stream - +; XPENDING stream g; XLEN empty; FCALL seven 0; "
+			writes += "SETBIT bits 280000000 0; SETRANGE bits 34000000 far; "
+			reads += "STRLEN bits; BITCOUNT bits; GETRANGE bits 33999990 34000010; "
 			if c.fields {
 				writes, reads = writes+"HPEXPIREAT hash 4102444800123 FIELDS 1 7; ", reads+"HPEXPIRETIME hash FIELDS 2 7 8; "
 			}

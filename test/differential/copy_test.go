@@ -134,7 +134,8 @@ func refusedKeys(ctx context.Context, t *testing.T, n *cluster.Node, from *Redis
 	do(t, from, "SET", "large", "small")
 	run(0, 0)
 	do(t, from, "CONFIG", "SET", "proto-max-bulk-len", "64mb")
-	do(t, from, "SETRANGE", "large", fmt.Sprint(33<<20), "x")
+	do(t, from, "DEL", "large")
+	do(t, from, "RPUSH", "large", strings.Repeat("x", 33<<20))
 	do(t, from, "SET", long, "1")
 	for i := range 50 {
 		do(t, from, "SET", fmt.Sprint("other ", i), "1")

@@ -14,7 +14,7 @@ import (
 // Differ makes the keys of a server equal to those of another one. It compares them first and writes only differences: a small key
 // as a whole, the elements of a large set, hash or sorted set that differ, and the ends of a large list. If a list differs between
 // them, it is written from the first different part on. To a large stream it adds the latest entries; if any other entry has changed,
-// it writes the stream as a whole.
+// it writes the stream as a whole. Of a Bitmap it writes the bytes that differ.
 type Differ struct {
 	// From has the keys. To is the server to which Writer writes. Both read the same database.
 	From, To *Reader

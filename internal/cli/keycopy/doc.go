@@ -6,7 +6,7 @@
 //
 // A file has one JSON object per line, as doc/export-format.md describes.
 //
-// A large collection is copied in parts, so neither side holds all of it in memory. A large stream loses its pending entries that were
+// A large collection or a long bitmap is copied in parts, so neither side holds all of it in memory. A large stream loses its pending entries that were
 // deleted, because no command creates those.
 // Where it loses messages of idempotent producers, Key.LostMessages or Writer.LostMessages tells.
 //

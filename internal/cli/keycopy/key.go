@@ -15,7 +15,7 @@ type Key struct {
 	// Elements holds the value: that of a string, the elements of a list, the members of a set, fields and values of a hash in
 	// turn, members and scores of a sorted set in turn, or the payload of any other type.
 	Elements []string
-	// Build holds a part of a large stream or Bloom filter instead: the words of the commands that build it, without the key.
+	// Build holds a part of a Bitmap, or of a large stream or Bloom filter, instead: the words of the commands that build it, without the key.
 	Build [][]string
 	// ExpiresAt is the Unix time in milliseconds at which the key expires; 0 means never. FieldExpiresAt has the times
 	// of the fields that expire by themselves.
@@ -50,7 +50,7 @@ const (
 
 // isOther reports whether t is none of these types. Such a value is copied by DUMP and RESTORE.
 func (t Type) isOther() bool {
-	return !slices.Contains([]Type{String, List, Set, Hash, SortedSet, Stream, Filter}, t.family())
+	return !slices.Contains([]Type{String, Bitmap, List, Set, Hash, SortedSet, Stream, Filter}, t.family())
 }
 
 // hasBuild reports whether a small value of the type is copied as a payload of DUMP, and a large one as Key.Build.

@@ -33,6 +33,10 @@ func (d *Differ) part(ctx context.Context, k *Key) (err error) {
 	l := d.large
 	if l.there {
 		switch k.Type.family() {
+		case String, Bitmap:
+			if l.there, err = d.mergeBitmap(ctx, k); l.there && err == nil {
+				return ErrSkip
+			}
 		case Stream:
 			if l.there, err = d.mergeStream(ctx, k); l.there && err == nil {
 				return ErrSkip
@@ -74,7 +78,7 @@ func (d *Differ) begin(ctx context.Context, k *Key) error {
 	}
 	expiry, ok := replies[1].(int64)
 	d.large.existed = ok && replies[0] != "none"
-	d.large.found = ok && replies[0] == string(k.Type)
+	d.large.found = ok && replies[0] == string(k.Type.onServer())
 	if d.large.there = d.large.found; !d.large.there || d.sameExpiry(max(expiry, 0), k.ExpiresAt) {
 		return nil
 	}
@@ -96,7 +100,7 @@ func (d *Differ) finish(ctx context.Context) error {
 		return nil
 	}
 	defer d.Writer.end()
-	if l.there && !l.key.Type.hasBuild() {
+	if l.there && !l.key.Type.hasBuild() && l.key.Type != String {
 		if err := d.Writer.Flush(ctx); err != nil {
 			return err
 		}

@@ -100,7 +100,7 @@ func shape(k *Key, text func(string) string) any {
 			members[text(k.Elements[i])] = score
 		}
 		return members
-	case Stream, Filter:
+	case Stream, Filter, Bitmap:
 		build := make([][]string, len(k.Build))
 		for i, words := range k.Build {
 			for _, word := range words {

@@ -193,7 +193,7 @@ func (r *Reader) describe(ctx context.Context, names []string) (all []found, err
 		}
 		all = append(all, f)
 	}
-	return all, nil
+	return all, r.measureStrings(ctx, all)
 }
 
 // readBatch reads keys and calls yield for them. It returns the names of the keys that must be read again.
@@ -212,7 +212,7 @@ func (r *Reader) readBatch(ctx context.Context, batch []found, yield func(*Key) 
 		if reply, err = r.askFewer(ctx, f, reply); err != nil {
 			return nil, err
 		}
-		if problem, ok := reply.(error); ok && isWrongType(problem) {
+		if problem, ok := reply.(error); ok && (isWrongType(problem) || hasGrown(problem)) {
 			changed = append(changed, f.key.Name)
 			continue
 		}
@@ -281,6 +281,9 @@ func (r *Reader) finish(ctx context.Context, f *found, yield func(*Key) error) (
 
 // readBuild calls yield for the parts of a large value whose type hasBuild. changed is true if the key has another type by now.
 func (r *Reader) readBuild(ctx context.Context, f *found, yield func(*Key) error) (changed bool, err error) {
+	if f.key.Type == Bitmap {
+		return r.readBitmap(ctx, f, yield)
+	}
 	if f.key.Type.family() == Filter {
 		return r.readFilter(ctx, f, yield)
 	}

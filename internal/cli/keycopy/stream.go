@@ -14,7 +14,10 @@ import (
 // counters, its settings, the messages of its producers, its consumer groups and their pending entries.
 
 // builds are the commands that build a large value of each type. filter.go adds those of sketches.
-var builds = map[Type][]string{Stream: {"XADD", "XSETID", "XGROUP", "XCLAIM", "XNACK", "XCFGSET", recordMessage}}
+var builds = map[Type][]string{
+	Bitmap: {setBit, setRange},
+	Stream: {"XADD", "XSETID", "XGROUP", "XCLAIM", "XNACK", "XCFGSET", recordMessage},
+}
 
 // build returns a command of k.Build with the key.
 func (k *Key) build(words []string) []any {

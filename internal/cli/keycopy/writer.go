@@ -60,6 +60,9 @@ func (w *Writer) Write(ctx context.Context, k *Key) error {
 	if k.LostMessages != nil {
 		w.lose(k.Name, k.LostMessages)
 	}
+	if written, err := w.writeBitmap(ctx, k); written {
+		return err
+	}
 	if k.Type == Stream {
 		var err error
 		if k, err = w.forOlderStreams(ctx, k); err != nil {
@@ -162,7 +165,7 @@ func (w *Writer) Flush(ctx context.Context) error {
 		if strings.Contains(err.Error(), "Bad data format") {
 			err = fmt.Errorf("%w: the target may lack the type of the value", err)
 		}
-		if err := w.refuse(ctx, name, err); err != nil {
+		if err := w.refuse(ctx, name, explainBitmap(err)); err != nil {
 			return err
 		}
 		w.skip = w.skip || name == w.last

@@ -116,6 +116,12 @@ func (r *Mirror) Problems() (all []string) {
 	case len(r.refused) > 0:
 		all = append(all, plural(int64(len(r.refused)), "key")+" cannot be copied")
 	}
+	for _, reason := range r.refused {
+		if errors.Is(reason, keycopy.ErrOldFormat) {
+			all = append(all, "the format must be raised for a bitmap")
+			break
+		}
+	}
 	if r.hasEvicted {
 		all = append(all, "keys were evicted")
 	}

@@ -99,6 +99,7 @@ type value struct {
 	key          keycopy.Key
 	yield        func(*keycopy.Key) error
 	entries      []rdb.StreamEntry
+	bitmap       keycopy.BitmapBuilder
 	words, bytes int // of the present part
 	err          error
 }
@@ -112,6 +113,7 @@ func readValue(f *rdb.File, key keycopy.Key, to Visitor) error {
 		Field:   v.field,
 		Entry:   v.entry,
 		Stream:  v.stream,
+		Long:    v.long,
 		Expiring: func(member []byte, at int64) bool {
 			if at <= time.Now().UnixMilli() {
 				return true

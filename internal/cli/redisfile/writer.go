@@ -108,6 +108,8 @@ func (w *Writer) write(ctx context.Context, f *rdb.FileWriter, k *keycopy.Key) e
 	}
 	key := rdb.Record{Kind: collections[k.Type].kind, Database: k.Database, Key: []byte(k.Name), ExpireAt: k.ExpiresAt}
 	switch {
+	case k.Type == keycopy.Bitmap:
+		return w.writeBitmap(ctx, f, key, k)
 	case k.Type == keycopy.String:
 		f.Payload(key, rdb.AppendString(nil, []byte(k.Elements[0])))
 		return nil
