@@ -8,7 +8,7 @@ import (
 	"github.com/quorddb/quord/test/cluster"
 )
 
-// A standby of format 5 cannot store a long bitmap. It says what to do, and has the bitmap afterwards.
+// A standby of format 5 cannot store a long bitmap. It asks for the raise, and gets the bitmap afterwards.
 func TestAStandbyMustBeRaisedForALongBitmap(t *testing.T) {
 	t.Parallel()
 	home := prepare(t, cluster.Config{Nodes: 1})

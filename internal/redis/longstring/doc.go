@@ -13,7 +13,7 @@
 // A string that is written as a whole gets pieces from Long bytes on: below that, one record is faster to read and to replace. A
 // string of which a part is written gets pieces when it is longer than one. A long string of format 1 gets them at its next write.
 //
-// From format 6 on, the commands on bits extend a string up to 512 MiB, whatever --max-value is. A piece is deleted when a change leaves only
+// From format 6 on, the commands on bits extend a string up to 512 MiB, regardless of --max-value. A piece is deleted when a change leaves only
 // zeros in it. A copy of more than MaxPlain bytes counts as working memory of its command, so that bound holds for every reader.
 //
 // # Concurrency
