@@ -291,7 +291,7 @@ var inputs = []family{
 		CMS.INITBYPROB c<k> 0.001 0.01 ; DEL c<k>
 		CMS.SCANDUMP a<k> 1
 		CMS.LOADCHUNK a<k> 101 <100B>`},
-	{fill: "TOPK.RESERVE a<k> 10 $N0 5 0.9 ; TOPK.ADD a<k> $N( item% )", operations: `
+	{fill: "TOPK.RESERVE a<k> 10 $N0 2 0.9 ; TOPK.ADD a<k> $N( item% )", operations: `
 		TOPK.QUERY a<k> item<e>
 		TOPK.COUNT a<k> item<e>
 		TOPK.LIST a<k> WITHCOUNT
