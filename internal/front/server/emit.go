@@ -43,7 +43,11 @@ func (c *session) emit(b *batch, start time.Time) error {
 			}
 			counting.add(k.entry, reply)
 		}
-		if !k.muted {
+		if k.partlyMuted {
+			if err := c.putUnmuted(b, k, reply); err != nil {
+				return c.trail.abandoned(b.calls[i+1:], err)
+			}
+		} else if !k.muted {
 			if err := c.put(b, reply, k.entry.listsKeys); err != nil {
 				return c.trail.abandoned(b.calls[i+1:], err)
 			}

@@ -1,6 +1,8 @@
 package server
 
 import (
+	"slices"
+
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
@@ -108,6 +110,9 @@ func (c *session) planExec(b *batch, k *call) {
 		noteQueuedChanges(c, t.queue, reply)
 	}
 	b.inline = c.execMixed(b, t.queue, reply, b.inline)
+	if whole := b.inline[b.mark:]; !isError(whole) && !resp.IsNullArray(whole) {
+		k.partlyMuted = slices.ContainsFunc(t.queue, func(q queuedCommand) bool { return q.muted != k.muted })
+	}
 }
 
 // execPlan divides the commands of a transaction between their tablet and the session.
@@ -194,7 +199,8 @@ func (c *session) execMixed(b *batch, queue []queuedCommand, reply, out []byte) 
 	out = resp.AppendArray(out, len(queue))
 	c.transaction.executing = true
 	defer func() { c.transaction.executing = false }()
-	for _, q := range queue {
+	for i, q := range queue {
+		before := len(out)
 		switch {
 		case q.own && q.entry.publishes:
 			out, clients = resp.AppendInt(out, clients[0]), clients[1:]
@@ -210,8 +216,35 @@ func (c *session) execMixed(b *batch, queue []queuedCommand, reply, out []byte) 
 			}
 			out, replies = append(out, replies[:n]...), replies[n:]
 		}
+		queue[i].muted = c.silent || len(out) == before
+		if len(out) == before { // CLIENT REPLY OFF and SKIP have no reply, but the metrics and the audit log need a whole array
+			out = resp.AppendOK(out)
+		}
 	}
 	return out
+}
+
+// putUnmuted is put for an EXEC with a CLIENT REPLY. As in Redis, the length of the array also counts the elements that are left out.
+// Redisson relies on that: it takes the reply to its next CLIENT REPLY ON as the last element.
+func (c *session) putUnmuted(b *batch, k *call, reply []byte) error {
+	_, elements, err := resp.Elements(reply)
+	if err != nil {
+		return err
+	}
+	if !k.muted {
+		b.out = resp.AppendArray(b.out, len(k.queue))
+	}
+	for _, q := range k.queue {
+		size, err := resp.Len(elements)
+		if err == nil && !q.muted {
+			err = c.put(b, elements[:size], false)
+		}
+		if err != nil {
+			return err
+		}
+		elements = elements[size:]
+	}
+	return nil
 }
 
 const errLongReplies = "ERR the command was executed, but the replies of its transaction are too long (CONFIG SET " + eval.MemoryLimit + ")"

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -25,5 +26,21 @@ func TestTheRepliesOfASessionInATransactionAreBounded(t *testing.T) {
 		if got := replies[calls-1+i]; string(got.Text) != want {
 			t.Errorf("got %.100s, want %s", got, want)
 		}
+	}
+}
+
+// Redisson sends CLIENT REPLY OFF within an atomic batch without results. The bytes are those of Redis 8.8.
+func TestClientReplyInATransaction(t *testing.T) {
+	c := newTestServer(t, Config{}, newFakeNode(t, 1)).dial()
+	for _, step := range [][2]string{
+		{"MULTI,SET a 1,CLIENT REPLY OFF,EXEC,PING,CLIENT REPLY ON", "+OK,+QUEUED,+QUEUED,*2,+OK,+OK"},
+		{"MULTI,CLIENT REPLY OFF,GET a,CLIENT REPLY ON,GET b,EXEC", "+OK,+QUEUED,+QUEUED,+QUEUED,+QUEUED,*4,+OK,$-1"},
+		{"MULTI,CLIENT REPLY SKIP,GET a,EXEC,ECHO skipped", "+OK,+QUEUED,+QUEUED,*2,$1,1"},
+		{"CLIENT REPLY OFF,MULTI,GET b,CLIENT REPLY ON,GET a,EXEC", "+OK,$1,1"},
+		{"CLIENT REPLY OFF,MULTI,INCR a,CLIENT REPLY OFF,EXEC,CLIENT REPLY ON,GET a", "+OK,$1,2"},
+		{"MULTI,CLIENT REPLY ON,CLIENT REPLY x,EXEC", "+OK,+QUEUED,+QUEUED,*2,+OK,-ERR syntax error"},
+		{"WATCH a,DEL a,MULTI,CLIENT REPLY OFF,EXEC", "+OK,:1,+OK,+QUEUED,*-1"},
+	} {
+		c.raw(strings.ReplaceAll(step[0]+",PING,", ",", "\r\n"), strings.ReplaceAll(step[1]+",+PONG,", ",", "\r\n"))
 	}
 }

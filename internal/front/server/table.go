@@ -126,7 +126,7 @@ func newTable() (map[*eval.Spec]*entry, *entry, error) {
 		e.publishes = e.name == "publish" || e.name == "spublish"
 		e.confirms = spec.Flags&eval.PubSub != 0 && strings.HasSuffix(e.name, "subscribe")
 		e.barrier = e.barrier || e.confirms
-		noElement := e.confirms || e.name == "client|reply" || e.name == "monitor" // the reply is no element of an array
+		noElement := e.confirms || e.name == "monitor" // the reply is no element of an array
 		e.immediate, e.unqueueable = immediate[e.name], noElement || spec.Flags&eval.NoMulti != 0
 		e.forSubscribers = e.confirms || e.name == "ping" || e.name == "quit" || e.name == "reset"
 		if spec.Where != eval.Tablet && len(spec.Subcommands) == 0 {

@@ -34,6 +34,7 @@ type queuedCommand struct {
 	entry *entry
 	args  [][]byte
 	own   bool // the session executes it after the commit
+	muted bool // a CLIENT REPLY leaves its element out of the reply to EXEC
 }
 
 const (
