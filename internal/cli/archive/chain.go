@@ -70,7 +70,7 @@ func (a *Archive) previous(ctx context.Context, f file, lower []file) (previous 
 	if err != nil || l.Previous == "" {
 		return file{}, false, err
 	}
-	previous, _ = parseName(l.Previous)
+	previous, _ = parseName(l.Previous) // a wrong name is reported as an absent file
 	if !slices.Contains(lower, previous) {
 		return file{}, false, a.problem(previous, bucket.ErrAbsent)
 	}

@@ -173,7 +173,7 @@ func (f *follower) step(ctx, storing context.Context) error {
 		f.Show(fmt.Sprintf("following: %d changes, until %s", f.changes, show(f.files.next.until)))
 	}
 	if small {
-		_ = client.Pause(ctx, readPause)
+		_ = client.Pause(ctx, readPause) // the caller notices the end of ctx
 	}
 	return nil
 }
@@ -211,7 +211,7 @@ func (f *follower) retry(ctx, storing context.Context, err error) error {
 		}
 	}
 	f.cluster.Next()
-	_ = client.Pause(ctx, retryPause)
+	_ = client.Pause(ctx, retryPause) // the caller notices the end of ctx
 	return f.checkNode(ctx)
 }
 
@@ -275,7 +275,7 @@ func (f *follower) putter(a *Archive) func(context.Context, file, []byte) error 
 				return a.problem(file, fmt.Errorf("write it: %w", err))
 			}
 			trouble.note(fmt.Errorf("write to %s: %w", a.Path(), err))
-			_ = client.Pause(ctx, retryPause)
+			_ = client.Pause(ctx, retryPause) // the next round notices the end of ctx
 		}
 	}
 }

@@ -78,7 +78,7 @@ func (a *Archive) names(ctx context.Context, folder string) ([]string, error) {
 func (a *Archive) folders(ctx context.Context, first int64) ([]string, error) {
 	folders, err := a.names(ctx, "")
 	return slices.DeleteFunc(folders, func(name string) bool {
-		n, _ := strconv.ParseInt(name, 10, 64)
+		n, _ := strconv.ParseInt(name, 10, 64) // folderName rejects a name that is no number
 		return !folderName.MatchString(name) || n < first/perFolder
 	}), err
 }

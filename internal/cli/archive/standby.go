@@ -109,7 +109,7 @@ func (p *Plan) Standby(ctx context.Context, to Mirror, once bool, progress backu
 	}
 	rest := context.WithoutCancel(ctx) // the end of ctx interrupts no command
 	reading, writing := trouble{log: s.Log}, trouble{log: s.Log}
-	for polls := new(poller); ctx.Err() == nil; _ = client.Pause(ctx, pollEvery) {
+	for polls := new(poller); ctx.Err() == nil; _ = client.Pause(ctx, pollEvery) { // the condition notices an interrupted pause
 		before := s.time
 		err := polls.poll(ctx, s)
 		s.atEnd = err == nil && s.time == before
@@ -117,7 +117,7 @@ func (p *Plan) Standby(ctx context.Context, to Mirror, once bool, progress backu
 			return s.endWith(rest, err)
 		} else if err != nil && ctx.Err() == nil {
 			reading.note(err)
-			_ = client.Pause(ctx, retryPause)
+			_ = client.Pause(ctx, retryPause) // the loop ends with ctx
 		} else if err == nil {
 			reading.end("the standby follows the archive again")
 		}

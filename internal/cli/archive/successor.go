@@ -62,7 +62,7 @@ func (l *lookout) watch(ctx context.Context, at int64) error {
 	if time.Since(l.moved) <= stale || time.Since(l.asked) < askEvery {
 		return nil
 	}
-	_ = client.Pause(ctx, pollEvery) // a standby makes one listing in this time
+	_ = client.Pause(ctx, pollEvery) // a standby makes one listing in this time; the caller notices the end of ctx
 	if err := l.check(ctx, at); errors.Is(err, errSucceeded) {
 		return err
 	}

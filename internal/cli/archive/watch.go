@@ -97,7 +97,7 @@ func (w *watch) run(ctx context.Context, c *target.Quord, log io.Writer) {
 		due      time.Time
 		trouble  = trouble{log: log}
 	)
-	for ; ctx.Err() == nil; _ = client.Pause(ctx, watchEvery) {
+	for ; ctx.Err() == nil; _ = client.Pause(ctx, watchEvery) { // the condition notices an interrupted pause
 		limited, cancel := context.WithTimeout(ctx, readTimeout)
 		items, err := backup.Policies(limited, c)
 		if err == nil && (known == nil || !bytes.Equal(items, known)) {
