@@ -169,7 +169,7 @@ CALM := ./internal/storage/store/...
 race: race-live race-calm race-long ## unit tests of the packages with goroutines, under the race detector
 
 # Elections and leases in real time need the processor: -p 1 runs one package at a time.
-race-live:
+race-live: packages valkey
 	CGO_ENABLED=1 $(GOTEST) -race -timeout 15m -p 1 $(filter-out $(CALM),$(CONCURRENT))
 
 # These are slow under the race detector. `make check` runs them without it, and `make soak` with it.
