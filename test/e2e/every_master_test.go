@@ -69,9 +69,16 @@ func TestProgramsThatUseEveryNode(t *testing.T) {
 			verb(t, c, c.Nodes[0], 0, "set", "cluster-events", mode.name)
 			whole := subscribe(t, plain[0], channel)
 			var parts []*redis.PubSub
+			advises := func() bool {
+				return strings.Contains(fmt.Sprint(plain[0].Do(ctx, "QUORD.STATUS").Val()), "cluster-events own")
+			}
 			for _, master := range masters {
+				if len(parts) == 1 && advises() {
+					t.Errorf("cluster-events %s: the status advises own to a subscriber at one master", mode.name)
+				}
 				parts = append(parts, subscribe(t, master, channel))
 			}
+			until(ctx, t, func() bool { return advises() == (mode.times > 1) }, func() string { return "wrong advice with cluster-events " + mode.name })
 			var wholes []*redis.PubSub // one at each node: when it has an event, the node has delivered it
 			for _, other := range plain[1:] {
 				wholes = append(wholes, subscribe(t, other, channel))

@@ -66,6 +66,9 @@ func quordStatus(c *session, _ [][]byte, out []byte) []byte {
 	}
 	hidesPrefix := func(p admin.Prefix) bool { return !mayReadPrefix(&c.rights.now().Rights, p.Prefix) }
 	return s.operator.Status(s.ctx, out, func(status *admin.Status) {
+		if s.repeatsEvents() {
+			status.Warnings = append(slices.Clip(status.Warnings), repeatedEventsWarning)
+		}
 		keys := hot.Sum(append(s.hot.Metrics().Hottest, s.othersHotKeys.ask(s.backend)...))
 		keys = slices.DeleteFunc(keys, func(k admin.HotKey) bool { return hides(k.Database, k.Key) })
 		status.HotKeys = keys[:min(len(keys), shownHotKeys)]

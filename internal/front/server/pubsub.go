@@ -92,6 +92,8 @@ func (s *Server) Answer(question []byte) []byte {
 		}
 	case hotKeysQuestion:
 		return hot.AppendReport(nil, s.hot.Metrics().Hottest)
+	case listenersQuestion:
+		return s.topics.listeners.report()
 	case reportQuestion:
 		if len(args) == 1 {
 			return s.reports.Answer(args[0].Text)

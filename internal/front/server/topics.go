@@ -14,9 +14,10 @@ const topicShards = 64
 
 // topics are the channels, patterns and shard channels to which clients of this node have subscribed.
 type topics struct {
-	seed     maphash.Seed
-	shards   [topicShards]topicShard
-	withheld atomic.Uint64 // see Server.Withheld
+	seed      maphash.Seed
+	shards    [topicShards]topicShard
+	withheld  atomic.Uint64 // see Server.Withheld
+	listeners eventListeners
 }
 
 type topicShard struct {
@@ -37,10 +38,11 @@ type topic struct {
 
 // subscription connects a session with a topic.
 type subscription struct {
-	topic   *topic
-	session *session
-	since   time.Time
-	at      int // guarded by topic.mu: index in topic.subscriptions
+	topic    *topic
+	session  *session
+	since    time.Time
+	listener uint64 // see eventListeners.add
+	at       int    // guarded by topic.mu: index in topic.subscriptions
 }
 
 // gets reports whether the subscription gets a message with a stamp, which may be nil.
@@ -75,7 +77,7 @@ func (t *topics) subscribe(c *session, to pubsub.Topic) *subscription {
 	x.clients++
 	s.mu.Unlock()
 
-	sub := &subscription{topic: x, session: c, since: time.Now()}
+	sub := &subscription{topic: x, session: c, since: time.Now(), listener: t.listeners.add(c, to.Name)}
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	sub.at = len(x.subscriptions)
@@ -85,6 +87,7 @@ func (t *topics) subscribe(c *session, to pubsub.Topic) *subscription {
 
 // unsubscribe ends a subscription. No message of the topic is pushed to the session afterwards.
 func (t *topics) unsubscribe(sub *subscription) {
+	t.listeners.remove(sub.listener)
 	x := sub.topic
 	x.mu.Lock()
 	last := len(x.subscriptions) - 1
