@@ -6,6 +6,7 @@ import (
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/membership"
+	"github.com/quorddb/quord/internal/redis/command"
 )
 
 // handleMembership handles the events of the node's membership.
@@ -53,6 +54,7 @@ func (c *Core) handleMembership() {
 		c.adoptLimit(r)
 		c.notices.Adopt(r)
 		c.heavy.Long.Running.Limit.Store(scriptLimit(r))
+		c.heavy.Long.Running.Info.Store(command.InfoSettingsOf(r.Parameters()))
 		c.adoptPolicies(r)
 		c.adoptFormat(format.Number(r.Settings().Format))
 		keepHistory(c)

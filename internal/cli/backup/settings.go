@@ -18,7 +18,7 @@ import (
 var parameters = []string{
 	"maxmemory", "maxmemory-policy", "maxmemory-samples", "lfu-log-factor", "lfu-decay-time", "notify-keyspace-events", "timeout",
 	"slowlog-log-slower-than", "slowlog-max-len", "latency-monitor-threshold", "latency-tracking", "latency-tracking-info-percentiles",
-	"script-time-limit", "cluster-events", "clients", "together", eval.MemoryLimit,
+	"script-time-limit", "cluster-events", "clients", "together", "redis-version", eval.MemoryLimit,
 }
 
 // Setting is a setting whose value differs from that at the backup.

@@ -62,7 +62,7 @@ func refusal(name, value string) string {
 var names = slices.Concat([]string{"dir", "include", "user"},
 	slices.Sorted(maps.Keys(applied)), parameters, slices.Sorted(maps.Keys(refusals)), tuning.Names)
 
-// Knows reports whether Redis or Valkey has a setting.
+// Knows reports whether a redis.conf may have a setting.
 func Knows(name string) bool {
 	return slices.Contains(names, name) || aliases[name] != "" || strings.HasPrefix(name, "tls-")
 }

@@ -251,7 +251,7 @@ var wildcards = map[string]string{"*": "0.0.0.0", "::*": "::"}
 
 // parameters are the settings that go to CONFIG SET.
 var parameters = strings.Fields(`maxmemory maxmemory-policy maxmemory-samples lfu-log-factor lfu-decay-time notify-keyspace-events timeout
-	slowlog-log-slower-than slowlog-max-len latency-monitor-threshold latency-tracking latency-tracking-info-percentiles`)
+	slowlog-log-slower-than slowlog-max-len latency-monitor-threshold latency-tracking latency-tracking-info-percentiles redis-version`)
 
 // applied has the other settings that have an effect, besides dir, include and user.
 var applied = map[string]func(l *loader, value string) error{

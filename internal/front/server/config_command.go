@@ -111,6 +111,9 @@ func (c *session) configSet(args [][]byte, out []byte) []byte {
 		if err := c.srv.backend.Format().Require(format.CommandMemory, "this limit"); err != nil && name == eval.MemoryLimit && value != "0" {
 			problem = err.Error()
 		}
+		if err := c.srv.backend.Format().Require(format.ChosenVersion, "another version"); err != nil && name == command.VersionParameter && value != "" {
+			problem = err.Error()
+		}
 		if problem != "" {
 			return fail(args[i], problem)
 		}

@@ -1,6 +1,8 @@
 package server
 
 import (
+	"cmp"
+
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/eviction"
@@ -33,5 +35,7 @@ func (s *Server) checkPolicy(name string) (problem string) {
 	return ""
 }
 
-// RedisVersion returns the version of Redis that the node reports in the format of the cluster.
-func (s *Server) RedisVersion() string { return command.RedisVersion(s.backend.Format()).String() }
+// RedisVersion returns the version of Redis that the node reports: the chosen one, or that of the cluster's format.
+func (s *Server) RedisVersion() string {
+	return cmp.Or(s.params.Load().values[command.VersionParameter], command.RedisVersion(s.backend.Format()).String())
+}

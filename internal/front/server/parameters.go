@@ -3,6 +3,7 @@ package server
 import (
 	"fmt"
 	"math"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -126,8 +127,16 @@ var runtimeParameters = []parameter{
 		}
 		return ""
 	}, strings.ToLower},
+	{command.VersionParameter, always(""), func(_ *parameters, v string) string { // see Server.RedisVersion
+		if v != "" && !versionForm.MatchString(v) {
+			return "argument must be a version from 7.0.0 to 99.99.99, or empty for the default"
+		}
+		return ""
+	}, nil},
 	{"requirepass", always(""), func(*parameters, string) string { return "" }, auth.Hash}, // see package users
 }
+
+var versionForm = regexp.MustCompile(`^([7-9]|[1-9]\d)(\.[1-9]?\d){2}$`)
 
 // allOrOwn returns a parameter that chooses between all nodes and a client's own one.
 func allOrOwn(name string, set func(p *parameters, own bool)) parameter {

@@ -18,5 +18,11 @@ func RedisVersion(f format.Number) resp.RedisVersion {
 
 // versionOfScripts returns the version that scripts and libraries see, whether they read or write.
 func versionOfScripts(v eval.View) resp.RedisVersion {
-	return RedisVersion(cmp.Or(v.ScriptLimits().Format, v.Format()))
+	return RedisVersion(formatOfScripts(v))
 }
+
+// formatOfScripts returns the format of the tablet, also in a read.
+func formatOfScripts(v eval.View) format.Number { return cmp.Or(v.ScriptLimits().Format, v.Format()) }
+
+// VersionParameter is the parameter of CONFIG SET that replaces RedisVersion in INFO and HELLO, unless it is empty.
+const VersionParameter = "redis-version"

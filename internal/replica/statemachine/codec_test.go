@@ -13,6 +13,7 @@ import (
 	"github.com/quorddb/quord/internal/base/codec"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/quota"
 	"github.com/quorddb/quord/internal/redis/record"
@@ -112,7 +113,9 @@ func FuzzEntry(f *testing.F) {
 	f.Add(e.Encode())
 	e.Publishing = Publishing{Receivers: Receivers{1 << 63: 300, 5: 1}, Messages: []byte("m")}
 	f.Add(e.Encode())
-	e.Kind, e.Publishing = Expiry, Publishing{}
+	e.Info = &command.InfoSettings{Version: "8.2.0", MaxMemory: 1 << 30, Policy: "allkeys-lru"}
+	f.Add(e.Encode())
+	e.Kind, e.Publishing, e.Info = Expiry, Publishing{}, nil
 	e.Commands = []request.Command{words("a", "b")}
 	f.Add(e.Encode())
 	e.Kind = Dismissal

@@ -39,6 +39,7 @@
 //
 // Format of a log entry (numbers are uvarint unless a size is given):
 //
+//	only for a write with an Info: 29 (1 byte), the version, maxmemory, and the policy; each text follows its length
 //	only for a write with a Publishing: 30 (1 byte), the number of channels, for each its hash (8 bytes) and its receivers,
 //	      then the length and the bytes of a batch's messages
 //	only for a write or an eviction with keyspaces: 31 (1 byte), and their quota.Marks

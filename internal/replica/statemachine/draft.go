@@ -82,7 +82,8 @@ type DraftConfig struct {
 	Format                format.Number
 	MaxValue, ScriptLimit int
 	Notify                eval.EventClasses
-	// Memory and Keyspaces are those of an Entry.
+	// Info, Memory and Keyspaces are those of an Entry.
+	Info      *command.InfoSettings
 	Memory    uint64
 	Keyspaces *quota.Marks
 	// Receivers are those of Publishing.
@@ -120,7 +121,7 @@ func NewDraft(cfg DraftConfig) *Draft {
 	d.context = ApplyContext{
 		Tx: &d.tx, Index: draftVersion, MaxValue: cfg.MaxValue, ScriptLimit: cfg.ScriptLimit, Format: cfg.Format, Memory: memory, Keyspaces: cfg.Keyspaces,
 		Notify: cfg.Notify &^ eval.ExpiredEvent, // only the tablet of a key knows
-		role:   cfg.Role, receivers: cfg.Receivers,
+		role:   cfg.Role, receivers: cfg.Receivers, info: cfg.Info,
 	}
 	if cfg.History != 0 {
 		d.context.history = recorder.New()

@@ -104,7 +104,9 @@ type Entry struct {
 	Keyspaces *quota.Marks
 	// Publishing is empty for all kinds but Write.
 	Publishing Publishing
-	Commands   []request.Command
+	// Info is nil for the defaults, without format.ScriptInfo, and for all kinds but Write.
+	Info     *command.InfoSettings
+	Commands []request.Command
 }
 
 // Encode returns the encoded entry.
@@ -113,6 +115,9 @@ func (e *Entry) Encode() []byte {
 }
 
 func (e *Entry) append(dst []byte) []byte {
+	if e.Info != nil {
+		dst = appendInfo(append(dst, headInfo), *e.Info)
+	}
 	if !e.Publishing.empty() {
 		dst = e.Publishing.append(append(dst, headPublishing))
 	}
@@ -160,7 +165,7 @@ const headMemory, headFlags = 0x20, headFull | headScriptLimit | headMemory
 // headKeyspaces is the first byte of an entry with Keyspaces. The usual one follows them. No kind has this number.
 const headKeyspaces = 0x1f
 
-// entryHead is the maximum size of an entry without its Publishing, Keyspaces and commands.
+// entryHead is the maximum size of an entry without its Info, Publishing, Keyspaces and commands.
 const entryHead = 1 + ident.Size + 3*binary.MaxVarintLen64 + 16 + 5*binary.MaxVarintLen64
 
 // DecodeEntry decodes the output of Encode. The commands alias b and are valid until buffer is used again.
@@ -185,6 +190,10 @@ func CountCommands(b []byte) int {
 // decodeHead decodes an entry up to its commands.
 func decodeHead(r *codec.Reader) (Entry, error) {
 	head := r.Byte()
+	var info *command.InfoSettings
+	if head == headInfo {
+		info, head = decodeInfo(r), r.Byte()
+	}
 	var publishing Publishing
 	if head == headPublishing {
 		publishing, head = decodePublishing(r), r.Byte()
@@ -193,7 +202,7 @@ func decodeHead(r *codec.Reader) (Entry, error) {
 	if head == headKeyspaces {
 		marks, head = quota.DecodeMarks(r), r.Byte()
 	}
-	e := Entry{Kind: Kind(head &^ headFlags), Full: head&headFull != 0, Keyspaces: marks, Publishing: publishing}
+	e := Entry{Kind: Kind(head &^ headFlags), Full: head&headFull != 0, Keyspaces: marks, Publishing: publishing, Info: info}
 	r.Fill(e.ID.Node[:])
 	e.ID.Boot, e.ID.Number, e.ID.Low = r.Uvarint(), r.Uvarint(), r.Uvarint()
 	e.Time, e.Seed, e.MaxValue = int64(r.Uint64()), r.Uint64(), r.Uvarint()
@@ -211,7 +220,7 @@ func decodeHead(r *codec.Reader) (Entry, error) {
 	if e.Kind > lastKind {
 		return Entry{}, format.Unknown(fmt.Sprintf("the kind %d of a log entry", e.Kind))
 	}
-	if r.Failed() || e.Kind < Write || marks != nil && e.Kind != Write && e.Kind != Eviction || !publishing.empty() && e.Kind != Write {
+	if r.Failed() || e.Kind < Write || marks != nil && e.Kind != Write && e.Kind != Eviction || (info != nil || !publishing.empty()) && e.Kind != Write {
 		return Entry{}, ErrEntry
 	}
 	return e, nil
@@ -230,5 +239,5 @@ func IsOrdinary(b []byte) bool {
 		return false
 	}
 	kind := Kind(b[0] &^ headFlags)
-	return kind == Write || kind == Expiry || kind == Eviction || kind == SetHistory || b[0] == headKeyspaces || b[0] == headPublishing
+	return kind == Write || kind == Expiry || kind == Eviction || kind == SetHistory || b[0] == headKeyspaces || b[0] == headPublishing || b[0] == headInfo
 }

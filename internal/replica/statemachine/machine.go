@@ -3,6 +3,7 @@ package statemachine
 import (
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/role"
+	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/eviction"
 	"github.com/quorddb/quord/internal/redis/pages"
@@ -96,6 +97,8 @@ type ApplyContext struct {
 	Long *LongValues
 	// ScriptLimit is Entry.ScriptLimit.
 	ScriptLimit int
+	// info is Entry.Info.
+	info *command.InfoSettings
 	// Memory is eval.Memory.Limit.
 	Memory int
 	// Accepted is set outside a cluster, for writes that a server has accepted before. They may hold any memory, as in format 3.

@@ -18,6 +18,8 @@ type RunningScripts struct {
 	Limit atomic.Uint64
 	// Memory is the value of eval.MemoryLimit in MiB, or 0 until the cluster has format.CommandMemory. It is used like Limit.
 	Memory atomic.Uint64
+	// Info is used like Limit. Its value is immutable.
+	Info atomic.Pointer[command.InfoSettings]
 	// largeRead is lua.Limits.Large for the scripts of reads. Writes have an Allowance instead.
 	largeRead sync.Mutex
 	// leastReply replaces eval.MaxReply for reads unless it is 0; tests lower it.

@@ -50,6 +50,9 @@ func (g *Group) Write(now time.Duration, r *Request, full Fullness) request.Outc
 	if g.Format().Has(format.KeyspaceLimits) {
 		e.Keyspaces = full.Keyspaces
 	}
+	if g.Format().Has(format.ScriptInfo) {
+		e.Info = g.cfg.Long.InfoFor(r.Commands)
+	}
 	return g.write(now, &e, r.Waiter)
 }
 
