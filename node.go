@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/quorddb/quord/internal/cli/rdbsave"
 	"github.com/quorddb/quord/internal/front/httpd"
 	"github.com/quorddb/quord/internal/node"
 )
@@ -33,7 +34,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	if err = cmp.Or(err, ctx.Err()); err != nil {
 		return nil, fmt.Errorf("quord: %w", err)
 	}
-	inner, err := node.Open(ctx, settings, build(), cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler)))
+	inner, err := node.OpenWith(ctx, settings, build(), cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler)), nil, rdbsave.Prepare, nil)
 	if err != nil {
 		if len(cfg.Join) > 0 && errors.Is(err, ctx.Err()) {
 			err = fmt.Errorf("no member at %s has admitted it (Config.Join takes peer addresses): %w", strings.Join(cfg.Join, ", "), err)

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"net"
 
+	"github.com/quorddb/quord/internal/cli/rdbsave"
 	"github.com/quorddb/quord/internal/front/httpd"
 	"github.com/quorddb/quord/internal/node"
 	"github.com/quorddb/quord/internal/node/config"
@@ -38,7 +39,7 @@ func openNodeWith(ctx context.Context, cfg config.Serve, log *slog.Logger, stand
 		backup = func(ctx context.Context, _ func() net.Conn) error { return standalone.Dump.Save(ctx) }
 	}
 	b := thisBuild()
-	n, err := node.OpenWith(ctx, cfg, httpd.Build{Version: b.Version, Commit: b.Commit}, log, backup, standalone)
+	n, err := node.OpenWith(ctx, cfg, httpd.Build{Version: b.Version, Commit: b.Commit}, log, backup, rdbsave.Prepare, standalone)
 	if err != nil {
 		return nil, err // not n: a nil *Node is not a nil runningNode
 	}

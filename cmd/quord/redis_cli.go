@@ -44,10 +44,14 @@ func (a *app) redisCLI() *cobra.Command {
 	url := f.StringP("uri", "u", "", "the server, the login and the database as a `URL`: redis://USER:PASSWORD@HOST:PORT/NUMBER; other flags override its parts")
 	database := f.IntP("db", "n", 0, "the `number` of the database")
 	timeout := f.Float64P("timeout", "t", 0, "the `seconds` within which the connection must be made; 0 and longer times mean "+client.DialTimeout.String())
+	rdb := f.String("rdb", "", "write all keys to an RDB `file` instead of sending a command; - is the standard output")
 	version := f.BoolP("version", "v", false, "print the version of Redis that a node reports, and that of Quord")
 	cmd.Args = func(cmd *cobra.Command, words []string) error {
 		if *version {
 			return nil
+		}
+		if *rdb != "" {
+			return args(cobra.NoArgs)(cmd, words)
 		}
 		return args(cobra.MinimumNArgs(1))(cmd, words)
 	}
@@ -86,7 +90,15 @@ func (a *app) redisCLI() *cobra.Command {
 			l.Database = *database
 		}
 		l.User, l.Password = cmp.Or(*user, l.User), cmp.Or(*password, l.Password, os.Getenv("REDISCLI_AUTH"), os.Getenv("VALKEYCLI_AUTH"))
-		reply, err := a.sendOne(cmd.Context(), l, time.Duration(*timeout*float64(time.Second)), words)
+		within := time.Duration(*timeout * float64(time.Second))
+		if *rdb != "" {
+			write := func(to io.Writer) error { return l.FetchRDB(cmd.Context(), within, to) }
+			if *rdb == "-" {
+				return write(a.out)
+			}
+			return writeFile(*rdb, write)
+		}
+		reply, err := a.sendOne(cmd.Context(), l, within, words)
 		refusal, refused := reply.(client.ReplyError)
 		switch {
 		case errors.Is(err, io.EOF) && strings.EqualFold(words[0], "shutdown"):

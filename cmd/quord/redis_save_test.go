@@ -234,3 +234,66 @@ func TestSaveLeavesTheFilesOfAnotherServer(t *testing.T) {
 		t.Error("the save has replaced the append-only file")
 	}
 }
+
+// A file without the keys of a ledger must not pass for a backup.
+func TestNoFileLacksALedger(t *testing.T) {
+	f := newFixture(t)
+	f.start(redisServer)
+	f.want("OK", "SET k v; SAVE")
+	saved := f.read("dump.rdb")
+	f.write("bill", "text")
+	f.run("real-quord ledger keygen bob", 0, "")
+	for _, verb := range []string{"ledger add invoice: --yes", "ledger allow invoice: bob.pub", "sign invoice:7 bill --key bob.key"} {
+		f.run("real-quord "+verb+" --addr 127.0.0.1:$PORT", 0, "")
+	}
+	const refusal = "a file of Redis cannot hold the keys of a ledger"
+	f.want("ERR save dump.rdb: "+refusal, "SAVE")
+	f.run("redis-cli -p $PORT --rdb dump.rdb", 1, refusal)
+	f.wantInfo("rdb_last_bgsave_status:err")
+	if f.read("dump.rdb") != saved {
+		t.Error("the failed save has changed the file")
+	}
+}
+
+// A node must not serve its old keys after Redis has gone on from its last save.
+func TestRedisGoesOnAfterShutdownSave(t *testing.T) {
+	shorttest.Skip(t, shorttest.Program)
+	const redis = "/usr/bin/redis-server"
+	if _, err := os.Stat(redis); err != nil {
+		t.Skip("needs " + redis)
+	}
+	for appendOnly, shutdown := range map[string]string{"no": "save", "yes": "nosave"} {
+		t.Run("appendonly "+appendOnly, func(t *testing.T) {
+			f := newFixture(t)
+			args := " --bind 127.0.0.1 --port $PORT --appendonly " + appendOnly
+			n := f.start("redis-server" + args)
+			f.want("1", "INCR n")
+			f.run("redis-cli -p $PORT shutdown save", 0, "")
+			f.must(n.Wait())
+			n = f.start(redis + args)
+			f.want("2", "INCR n")
+			f.run("redis-cli -p $PORT shutdown "+shutdown, 0, "")
+			f.must(n.Wait())
+			f.run("redis-server"+args, 1, "move quord-node away")
+			f.run("real-quord serve --dir . --addr 127.0.0.1:$PORT", 2, "to import the newer data")
+			f.must(os.Rename(filepath.Join(f.dir, "quord-node"), filepath.Join(f.dir, "old")))
+			f.start("redis-server" + args)
+			f.want("2", "GET n")
+		})
+	}
+}
+
+// As in format 5, neither an old backup nor the files of another server keep a node from starting after SHUTDOWN SAVE.
+func TestOtherFilesAfterShutdownSaveOnlyWarn(t *testing.T) {
+	f := newFixture(t)
+	n := f.start(redisServer)
+	f.want("OK", "SET k own")
+	f.run("redis-cli -p $PORT shutdown save", 0, "")
+	f.must(n.Wait())
+	const rest = "\x00\x01k\x01v\xff\x00\x00\x00\x00\x00\x00\x00\x00"
+	f.write("dump.rdb", "REDIS0010\xfa\x05ctime\xc2\x00\x00\x00\x60"+rest)
+	f.write("other.rdb", "REDIS0010"+rest)
+	f.write("appendonly.aof", appendOnlyFile("SET k other"))
+	f.startUntil(redisServer, "are not loaded")
+	f.want("own", "GET k")
+}

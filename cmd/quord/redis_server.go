@@ -149,7 +149,7 @@ func (a *app) runStandalone(ctx context.Context, s *redisconf.Settings, out io.W
 	removePID := func() {}
 	defer func() { removePID() }()
 	if s.SaveAndExit {
-		if err := saveAndExit(ctx, s.Node, dir, log); err != nil || s.ImageDir == "" {
+		if err := saveAndExit(ctx, s.Node, dir.Path, dir.Leave, log); err != nil || s.ImageDir == "" {
 			return err
 		}
 		return fmt.Errorf("the data is saved in %s, but the settings of the image name %s: if your Redis reads that, move the files there first",
@@ -179,22 +179,25 @@ func (a *app) runStandalone(ctx context.Context, s *redisconf.Settings, out io.W
 		started()
 		standalone.Announce(s, out, log)
 	})
+	if savedAt, complete := dump.Complete(); complete {
+		return errors.Join(err, dir.NoteStop(savedAt))
+	}
 	if err != nil || !dump.OwesSave() {
 		return err
 	}
 	log.Info("clients have written during SHUTDOWN SAVE, so the node saves again")
-	return saveAndExit(ctx, s.Node, dir, log)
+	return saveAndExit(ctx, s.Node, dir.Path, dir.SaveAndStop, log)
 }
 
-// saveAndExit runs the node without clients, until it has written the files of Redis.
-func saveAndExit(ctx context.Context, cfg config.Serve, dir *standalone.Dir, log *slog.Logger) error {
-	cfg.Dir, cfg.UnixSocket, cfg.BackupTo = dir.Path, "", ""
+// saveAndExit runs the node without clients, until save has written the files of Redis.
+func saveAndExit(ctx context.Context, cfg config.Serve, dir string, save func(context.Context, func() net.Conn, *slog.Logger) error, log *slog.Logger) error {
+	cfg.Dir, cfg.UnixSocket, cfg.BackupTo = dir, "", ""
 	if !node.Exists(cfg.Dir) {
 		return errors.New("the import had not finished, so the files of Redis have all data")
 	}
 	tuneCollector(ctx, cfg)
 	n, err := openNodeWith(ctx, cfg, log, &node.Standalone{
-		Prepare: func(ctx context.Context, connect func() net.Conn) error { return dir.Leave(ctx, connect, log) },
+		Prepare: func(ctx context.Context, connect func() net.Conn) error { return save(ctx, connect, log) },
 	})
 	if err != nil {
 		return err

@@ -54,7 +54,7 @@ func (a *app) serve() *cobra.Command {
 						strings.ReplaceAll(thisBuild().Version, "+", "_"), err)
 				}
 			}()
-			cfg, err := config.Load(cmd.Flags(), a.environ)
+			cfg, err := standalone.LoadServe(func() (config.Serve, error) { return config.Load(cmd.Flags(), a.environ) })
 			if err != nil {
 				return err
 			}

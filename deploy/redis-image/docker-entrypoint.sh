@@ -25,16 +25,6 @@ if [ "$(id -u)" != 0 ] || [ -n "${SKIP_DROP_PRIVS-}" ] || ! $as_user true 2>&-; 
 fi
 [ -z "${SKIP_FIX_PERMS-}" ] || exec $as_user "$@"
 
-# The settings of redis-server name its files, so it takes them over and changes its user by itself.
-if [ "${1##*/}" != quord ]; then
-  export _QUORD_BECOME=$user:$group
-  exec "$@"
-fi
-
-# The node of `quord serve` has the whole volume, unless redis-server has made it.
-# Neither find nor chown -h follows a link. A file that is mounted read-only keeps its owner.
-node=/data/
-[ ! -d /data/quord-node ] || node=/data/quord-node
-find $node ! -user $user -exec chown -h $user:$group {} + || true
-$as_user test -x /data || chown $user:$group /data || true
-exec $as_user "$@"
+# The settings of the server name its files, so it takes them over and changes its user by itself.
+export _QUORD_BECOME=$user:$group
+exec "$@"

@@ -62,6 +62,7 @@ type Node struct {
 	sentinel  sentinelHost
 	tls       *tlsHost
 	saver     *operator.Saver
+	rdb       server.PrepareRDB
 	audit     *audit.Log // nil without --audit
 
 	listening   atomic.Bool   // all ports for clients accept connections
@@ -82,14 +83,15 @@ type Node struct {
 
 // Open starts a node. It returns when the node is a member of its cluster and serves requests, or when ctx ends.
 func Open(ctx context.Context, cfg config.Serve, build httpd.Build, log *slog.Logger) (*Node, error) {
-	return OpenWith(ctx, cfg, build, log, nil, nil)
+	return OpenWith(ctx, cfg, build, log, nil, nil, nil)
 }
 
 // Backup makes a backup of the cluster for SAVE or BGSAVE. connect returns a connection to the node that has all rights.
 type Backup func(ctx context.Context, connect func() net.Conn) error
 
-// OpenWith is like Open for a node that makes backups, or runs in the place of redis-server. backup and standalone may be nil.
-func OpenWith(ctx context.Context, cfg config.Serve, build httpd.Build, log *slog.Logger, backup Backup, standalone *Standalone) (*Node, error) {
+// OpenWith is like Open for a node that makes backups or RDB files, or runs in the place of redis-server. The last three arguments
+// may be nil.
+func OpenWith(ctx context.Context, cfg config.Serve, build httpd.Build, log *slog.Logger, backup Backup, rdb server.PrepareRDB, standalone *Standalone) (*Node, error) {
 	key, fresh, err := loadKey(cfg.Dir)
 	if err != nil {
 		return nil, err
@@ -102,7 +104,7 @@ func OpenWith(ctx context.Context, cfg config.Serve, build httpd.Build, log *slo
 	if err != nil {
 		return nil, err
 	}
-	n := &Node{cfg: cfg, log: log, build: build, started: time.Now(), standalone: standalone, broken: make(chan error, 1)}
+	n := &Node{cfg: cfg, log: log, build: build, started: time.Now(), standalone: standalone, rdb: rdb, broken: make(chan error, 1)}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.sentinel.node = n
 	n.saver = operator.NewSaver(nil, log)
@@ -409,7 +411,7 @@ func (n *Node) serve(ctx context.Context, l listeners) error {
 	}
 	s, err := server.New(server.Config{
 		NodeID: n.self.String(), Families: &n.families, Loops: n.loops, Password: n.cfg.Password, Rescue: n.cfg.Rescue, MaxClients: clients, MaxValue: int(n.cfg.MaxValue), Log: n.log, Gate: n.tls.gate,
-		Audit: n.audit, AuditWrites: n.cfg.AuditWrites, Saver: n.saver, MaxCopies: int64(n.cfg.Memory) / 32, AnswerConsole: n.pages.Answer,
+		Audit: n.audit, AuditWrites: n.cfg.AuditWrites, Saver: n.saver, RDB: n.rdb, MaxCopies: int64(n.cfg.Memory) / 32, AnswerConsole: n.pages.Answer,
 		MaxInput: max(int64(n.cfg.Memory)/8, 2*int64(n.cfg.MaxValue)), MaxPipelines: max(int64(n.cfg.Memory)/64, 4<<20),
 		MaxReplies: max(int64(n.cfg.Memory)/8, 2*int64(n.cfg.MaxValue)), MaxSubscribed: int64(n.cfg.Memory) / 16, MaxCached: int64(n.cfg.Memory) / 16,
 		MaxSampled: int64(n.cfg.Memory) / 8, Standalone: n.standalone.front(), Searches: &n.searches, Marks: n.publisher,

@@ -16,6 +16,7 @@ import (
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/front/server"
+	"github.com/quorddb/quord/internal/node/config"
 	"github.com/quorddb/quord/internal/storage/store"
 )
 
@@ -44,6 +45,15 @@ func Exists(dir string) bool {
 		return !errors.Is(err, os.ErrNotExist)
 	}
 	return has(keyFile) || has(filepath.Join(storeDir, store.FormatFile))
+}
+
+// Paths returns all files and directories that a node makes in its directory, with the drafts of the files.
+func Paths(dir string) []string {
+	paths := []string{filepath.Join(dir, storeDir)}
+	for _, name := range []string{keyFile, config.TokenName, auditHeadFile} {
+		paths = append(paths, filepath.Join(dir, name), filepath.Join(dir, name+".new"))
+	}
+	return paths
 }
 
 // listen binds the addresses.

@@ -46,6 +46,8 @@ func compareDatabaseRules(t *testing.T, valkey *Redis, addr string) {
 				if s.First > 0 && !strings.Contains(got, "access database") {
 					t.Errorf("%s uses a key of a forbidden database: %q", s.FullName(), got)
 				}
+			case s.Name == "sync": // the file has all databases
+				fallthrough
 			case s.Name == "move", s.Name == "copy": // Valkey looks only at the other database, so a user could take keys out of a forbidden one
 				want = string(do(t, node, "ECHO", "User u has no permissions to access database "+s.Name))
 			}

@@ -250,13 +250,13 @@ var layout = map[string]struct {
 	"internal/cli/writerkey":  {shell, ""},
 	"internal/cli/client":     {shell, "keycopy resp"},
 	"internal/cli/deployment": {shell, "admin client keycopy pattern slot"},
-	"internal/cli/target":     {shell, "admin client deployment role"},
+	"internal/cli/target":     {shell, "admin client deployment parts role"},
 	"internal/cli/scratch":    {shell, "eval format keycopy kv parts record request resp search/catalog slot statemachine store tempdir types/json"},
 	"internal/cli/redisfile":  {shell, "bloom command keycopy rdb resp scratch search/catalog search/schema sketch slot types/stream"},
 	"internal/cli/migrate":    {shell, "client deployment keycopy pattern rdb record redisfile role scratch search/catalog target tempdir"},
 	"internal/cli/redisconf":  {shell, "acl auth command config eviction node resp server tuning"},
-	"internal/cli/rdbsave":    {shell, "admin bloom client collection jsondump parts rdb sketch types/sparse"},
-	"internal/cli/standalone": {shell, "client eviction migrate node rdb rdbsave record redisconf redisfile store tempdir"},
+	"internal/cli/rdbsave":    {shell, "admin bloom client collection jsondump parts rdb server sketch target types/sparse"},
+	"internal/cli/standalone": {shell, "client config eviction migrate node rdb rdbsave record redisconf redisfile store tempdir"},
 	"internal/cli/standby":    {shell, "admin archive backup client keycopy migrate moment promotion record role target"},
 }
 

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/cli/target"
 	"github.com/quorddb/quord/internal/redis/parts"
 )
 
@@ -49,7 +50,7 @@ func (t *taking) copyTablets(ctx context.Context, b *Backup) error {
 	tablets := slices.Clone(b.Tablets)
 	for i := range b.Tablets {
 		if b.Tablets[i].Nodes = nil; len(tablets[i].Nodes) == 0 {
-			return fmt.Errorf("tablet %d: %w", tablets[i].Slots[0], errLost)
+			return fmt.Errorf("tablet %d: %w", tablets[i].Slots[0], target.ErrCutLost)
 		}
 	}
 	inNode := t.cluster.Login().Through != nil // BGSAVE has no memory to spare

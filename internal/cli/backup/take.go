@@ -7,8 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math/rand/v2"
-	"strings"
 	"sync"
 	"time"
 
@@ -38,25 +36,14 @@ type TakeOptions struct {
 	Progress
 }
 
-const (
-	// maxCuts bounds how often a backup begins, if its snapshots are lost.
-	maxCuts = 3
-	// maxRounds bounds how often each replica is asked for one page.
-	maxRounds = 5
-	// queuePause is the interval at which a backup asks whether the one before it has ended.
-	queuePause = time.Second
-	// keepEvery is the interval of the signs of life. The nodes close their snapshots after a minute without one.
-	keepEvery = 10 * time.Second
-)
+// maxCuts bounds how often a backup begins, if its snapshots are lost.
+const maxCuts = 3
 
 // ErrDone means that another backup has what TakeOptions.Since asks for.
 var ErrDone = errors.New("another node has made the backup")
 
 // ErrNoCursor means that some tablets keep no history, or not yet.
 var ErrNoCursor = errors.New("not all tablets keep history")
-
-// errLost is wrapped by the error if no replica of a tablet can give a page of its snapshot.
-var errLost = errors.New("no replica can give its content at the cut")
 
 // Take makes a backup of the cluster of a node. The cluster records the outcome, unless the backup has only some keys. If only that
 // fails, Take returns the backup and an error.
@@ -68,13 +55,12 @@ func Take(ctx context.Context, node client.Login, to bucket.Bucket, o TakeOption
 	defer c.Close()
 	start := time.Now()
 	for cuts := 1; ; cuts++ {
-		t := &taking{TakeOptions: o, cluster: c, id: rand.Uint64() | 1, scripts: map[[sha256.Size]byte]bool{}}
+		t := &taking{TakeOptions: o, cluster: c, scripts: map[[sha256.Size]byte]bool{}}
 		b, err = t.run(ctx, to)
-		for o.Queue && behindAnother(err) && client.Pause(ctx, queuePause) == nil {
-			t.id = rand.Uint64() | 1 // the nodes were told that the former one has ended
+		for o.Queue && target.WaitBehind(ctx, err) {
 			b, err = t.run(ctx, to)
 		}
-		if !errors.Is(err, errLost) || cuts == maxCuts {
+		if !errors.Is(err, target.ErrCutLost) || cuts == maxCuts {
 			break
 		}
 		fmt.Fprintf(o.Log, "quord: the backup begins again: %v\n", err)
@@ -113,17 +99,11 @@ func (t *taking) isDone(ctx context.Context, to bucket.Bucket) bool {
 	return false
 }
 
-// behindAnother reports whether the cluster has refused a backup because it makes one at a time.
-func behindAnother(err error) bool {
-	var refusal client.ReplyError
-	return errors.As(err, &refusal) && strings.HasPrefix(string(refusal), "ERR another backup is running")
-}
-
 // taking is the copy of one cut.
 type taking struct {
 	TakeOptions
 	cluster *target.Quord
-	id      uint64
+	cut     *target.Cut
 
 	turn    sync.Mutex
 	latest  *stream // has added the latest items
@@ -134,11 +114,6 @@ type taking struct {
 
 // run makes a cut and copies it. After an error it deletes the files.
 func (t *taking) run(ctx context.Context, to bucket.Bucket) (*Backup, error) {
-	defer func() {
-		ctx, cancel := afterwards(ctx)
-		defer cancel()
-		_, _ = t.cluster.Do(ctx, "QUORD.BACKUP", "END", t.id) // otherwise it ends by its silence
-	}()
 	var status admin.Status
 	err := t.cluster.Ask(ctx, &status, "QUORD.STATUS")
 	if err != nil {
@@ -148,12 +123,12 @@ func (t *taking) run(ctx context.Context, to bucket.Bucket) (*Backup, error) {
 	if restore.IsWhole() {
 		return nil, unfinishedError(restore)
 	}
-	var cut admin.Cut
-	if err := t.cluster.Ask(ctx, &cut, "QUORD.BACKUP", "CUT", t.id); err != nil {
+	cut, err := t.cluster.Cut(ctx)
+	if err != nil {
 		return nil, err
 	}
-	stop := t.keepAlive(ctx)
-	defer stop()
+	defer cut.End(ctx)
+	t.cut = cut
 	now := time.Now().UTC().Truncate(time.Millisecond)
 	if t.isDone(ctx, to) { // only now no other one is under way
 		return nil, ErrDone
@@ -200,27 +175,6 @@ func (t *taking) run(ctx context.Context, to bucket.Bucket) (*Backup, error) {
 	return nil, err
 }
 
-// keepAlive tells the nodes again and again that the backup runs, until stop is called.
-func (t *taking) keepAlive(ctx context.Context) (stop func()) {
-	ctx, cancel := context.WithCancel(ctx)
-	c, ended := t.cluster.Another(), make(chan struct{})
-	go func() {
-		defer close(ended)
-		defer c.Close()
-		for client.Pause(ctx, keepEvery) == nil {
-			limited, cancel := context.WithTimeout(ctx, keepEvery)
-			if _, err := c.Do(limited, "QUORD.BACKUP", "KEEP", t.id); err != nil {
-				c.Next() // the node may hang
-			}
-			cancel()
-		}
-	}()
-	return func() {
-		cancel()
-		<-ended
-	}
-}
-
 // copySettings copies the keyspaces and the users.
 func (t *taking) copySettings(ctx context.Context) error {
 	items, err := Policies(ctx, t.cluster)
@@ -257,7 +211,7 @@ func (t *taking) copyTablet(ctx context.Context, c *target.Quord, tablet admin.C
 	added := make(chan error, 1)
 	added <- nil
 	for at := (parts.Cursor{}); at.Section != parts.End; {
-		items, next, err := t.readPage(ctx, c, &tablet, at)
+		items, next, err := t.cut.ReadPage(ctx, c, &tablet, at, t.Match.Cover())
 		if err = cmp.Or(<-added, err); err != nil {
 			return fmt.Errorf("tablet %d: %w", tablet.Slots[0], err)
 		}
@@ -270,44 +224,8 @@ func (t *taking) copyTablet(ctx context.Context, c *target.Quord, tablet admin.C
 	if s.hasTurn || len(s.kept) > 0 {
 		return fmt.Errorf("tablet %d: the last part of a key is missing", tablet.Slots[0])
 	}
-	_, err := c.Do(ctx, "QUORD.BACKUP", "CLOSE", t.id, tablet.Slots[0])
+	_, err := c.Do(ctx, "QUORD.BACKUP", "CLOSE", t.cut.ID, tablet.Slots[0])
 	return err
-}
-
-// readPage reads a page at the first of the tablet's nodes. If that fails, the node becomes the last one.
-func (t *taking) readPage(ctx context.Context, c *target.Quord, tablet *admin.CutTablet, at parts.Cursor) (items []byte, next parts.Cursor, err error) {
-	var problems string
-	for range maxRounds {
-		problems = ""
-		for range tablet.Nodes {
-			node := tablet.Nodes[0]
-			reply, err := c.Do(ctx, "QUORD.BACKUP", "READ", t.id, tablet.Slots[0], tablet.Index, node, at.Append(nil), t.Match.Cover())
-			var refusal client.ReplyError
-			switch {
-			case err == nil:
-				return decodePage(reply)
-			case !errors.As(err, &refusal):
-				return nil, at, err
-			}
-			problems += fmt.Sprintf("\n  node %.8s: %s", node, refusal)
-			tablet.Nodes = append(tablet.Nodes[1:], node)
-		}
-		if err := client.Pause(ctx, target.RetryPause); err != nil {
-			return nil, at, err
-		}
-	}
-	return nil, at, fmt.Errorf("%w:%s", errLost, problems)
-}
-
-func decodePage(reply any) (items []byte, next parts.Cursor, err error) {
-	pair, _ := reply.([]any)
-	if len(pair) != 2 {
-		return nil, next, errors.New("the node has answered with something else than a page")
-	}
-	cursor, _ := pair[0].(string)
-	text, _ := pair[1].(string)
-	next, err = parts.DecodeCursor([]byte(cursor))
-	return []byte(text), next, err
 }
 
 func (t *taking) addItems(ctx context.Context, items []byte) error {

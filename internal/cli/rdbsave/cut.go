@@ -2,89 +2,62 @@ package rdbsave
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"math/rand/v2"
-	"strings"
+	"net"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/cli/target"
 	"github.com/quorddb/quord/internal/redis/parts"
 )
 
-const (
-	// keepEvery is the interval of the signs of life. The node closes its snapshots after a minute without one.
-	keepEvery = 10 * time.Second
-	// queuePause is the interval at which a save asks whether a backup has ended.
-	queuePause = time.Second
-	// endWithin bounds the wait for the node to close its snapshots.
-	endWithin = 5 * time.Second
-)
-
-// Cut is one moment of a node's data.
+// Cut is one moment of a cluster's data.
 type Cut struct {
 	// At is the time of the moment.
 	At time.Time
 
-	node    *client.Client
-	id      uint64
-	tablets []admin.CutTablet
-	keptAt  time.Time
+	node *target.Quord
+	cut  *target.Cut
+	// groupMemory bounds the bytes for the consumer groups of one stream; 0 means no bound.
+	groupMemory int64
 }
 
-// Open makes a cut. The node has one at a time, so Open waits for a backup that is running. The caller must close the result.
-func Open(ctx context.Context, node client.Login) (*Cut, error) {
-	node.Protocol = 3 // the reply is a map
-	for {
-		c := &Cut{node: client.New(node, 0), id: rand.Uint64() | 1}
-		var made admin.Cut
-		err := c.node.Ask(ctx, &made, "QUORD.BACKUP", "CUT", c.id)
-		if err == nil {
-			c.At, c.keptAt, c.tablets = time.Now(), time.Now(), made.Tablets
-			return c, nil
-		}
-		c.Close()
-		if refusal, _ := errors.AsType[client.ReplyError](err); !strings.HasPrefix(string(refusal), "ERR another backup is running") {
-			return nil, err
-		}
-		select {
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		case <-time.After(queuePause):
-		}
-	}
-}
-
-// Close lets the node close its snapshots. It connects again, because an interruption has closed the client.
-func (c *Cut) Close() {
-	c.node.Close()
-	node := client.New(c.node.Login, endWithin)
-	defer node.Close()
-	_, _ = node.Do(context.Background(), "QUORD.BACKUP", "END", c.id) // otherwise the cut ends by its silence
-}
-
-// readPage returns the items of a tablet at a cursor, and the cursor after them.
-func (c *Cut) readPage(ctx context.Context, t admin.CutTablet, at parts.Cursor) (items []byte, next parts.Cursor, err error) {
-	if time.Since(c.keptAt) >= keepEvery {
-		c.keptAt = time.Now()
-		_, _ = c.node.Do(ctx, "QUORD.BACKUP", "KEEP", c.id) // the read fails if the snapshot is gone
-	}
-	if len(t.Nodes) == 0 {
-		return nil, next, fmt.Errorf("no node has a snapshot of tablet %d", t.Slots[0])
-	}
-	reply, err := c.node.Do(ctx, "QUORD.BACKUP", "READ", c.id, t.Slots[0], t.Index, t.Nodes[0], at.Append(nil), "")
+// Open makes a cut through a node of this process. The cluster has one at a time, so Open waits for a backup that is running. The caller
+// must close the result.
+func Open(ctx context.Context, connect func() net.Conn) (*Cut, error) {
+	node, err := target.Connect(ctx, client.Login{Addr: "this node", Through: connect})
 	if err != nil {
-		return nil, next, err
+		return nil, err
 	}
-	pair, _ := reply.([]any)
-	if len(pair) != 2 {
-		return nil, next, errors.New("the node has answered with something else than a page")
+	node.Patience = target.RetryPause // if a second connection fails too, the node is stopping
+	cut, err := cutWhole(ctx, node)
+	for target.WaitBehind(ctx, err) {
+		cut, err = cutWhole(ctx, node)
 	}
-	cursor, _ := pair[0].(string)
-	text, _ := pair[1].(string)
-	next, err = parts.DecodeCursor([]byte(cursor))
-	return []byte(text), next, err
+	if err != nil {
+		node.Close()
+		return nil, err
+	}
+	return &Cut{At: time.Now(), node: node, cut: cut}, nil
+}
+
+// cutWhole makes a cut, unless the cluster has only a part of a backup.
+func cutWhole(ctx context.Context, node *target.Quord) (*target.Cut, error) {
+	var status struct{ Backups admin.Backups }
+	if err := node.Ask(ctx, &status, "QUORD.STATUS"); err != nil {
+		return nil, err
+	}
+	if r := status.Backups.Restore; r.IsWhole() {
+		return nil, fmt.Errorf("the file would lack keys, because the restore of %q is unfinished", r.Name)
+	}
+	return node.Cut(ctx)
+}
+
+// Close lets the nodes close their snapshots.
+func (c *Cut) Close() {
+	c.cut.End(context.Background())
+	c.node.Close()
 }
 
 // position is a place among the items of a tablet. A copy of it returns the same items again.

@@ -56,14 +56,14 @@ func (c *Cut) Write(ctx context.Context, out Output, mark string, later rdb.Dial
 }
 
 func (c *Cut) write(ctx context.Context, out io.Writer, mark string, d rdb.Dialect) (Summary, error) {
-	f := &file{FileWriter: rdb.NewFileWriter(out, d), Summary: Summary{Dialect: d}, libraries: map[string]bool{}}
+	f := &file{FileWriter: rdb.NewFileWriter(out, d), Summary: Summary{Dialect: d}, libraries: map[string]bool{}, groupMemory: c.groupMemory}
 	f.Aux(markField, mark)
-	for _, t := range c.tablets {
+	for i := range c.cut.Tablets {
 		read := func(at parts.Cursor) ([]byte, parts.Cursor, error) {
 			if err := f.Err(); err != nil { // also within a large value
 				return nil, at, err
 			}
-			return c.readPage(ctx, t, at)
+			return c.cut.ReadPage(ctx, c.node, &c.cut.Tablets[i], at, "")
 		}
 		if err := f.addTablet(position{read: read}); err != nil {
 			return f.Summary, cmp.Or(f.Err(), err)
@@ -76,7 +76,8 @@ func (c *Cut) write(ctx context.Context, out io.Writer, mark string, d rdb.Diale
 type file struct {
 	*rdb.FileWriter
 	Summary
-	libraries map[string]bool // Redis refuses a file that has one twice
+	libraries   map[string]bool // Redis refuses a file that has one twice
+	groupMemory int64           // that of the Cut
 }
 
 func (f *file) addTablet(at position) error {

@@ -88,7 +88,7 @@ func (f *file) addValue(v *value) error {
 		v.key.Kind = collections[t]
 		return f.addCollection(v)
 	case parts.Stream:
-		f.addStream(v)
+		return f.addStream(v)
 	case parts.JSON:
 		f.Payload(v.key, jsondump.Append(nil, v.first.Texts[0]))
 	case parts.Bloom:
@@ -167,11 +167,14 @@ func streamID(id collection.StreamID) rdb.StreamID {
 	return rdb.StreamID{Time: id.Time, Number: id.Seq}
 }
 
-func (f *file) addStream(v *value) {
+func (f *file) addStream(v *value) error {
 	var s streamState
 	for p := range v.parts {
 		for _, g := range p.Groups {
 			s.addGroup(g)
+		}
+		if f.groupMemory > 0 && s.memory > f.groupMemory {
+			return errLargeGroups
 		}
 		if c := p.Counters; c != nil {
 			s.Last, s.Deleted, s.Added = streamID(c.Last), streamID(c.MaxDeleted), c.Added
@@ -187,12 +190,19 @@ func (f *file) addStream(v *value) {
 			}
 		}
 	})
+	return nil
 }
+
+var errLargeGroups = errors.New("its consumer groups need too much of the node's memory: use `quord export --format rdb`")
+
+// groupItemSize is about the memory for a group, a consumer or a pending entry, without its name.
+const groupItemSize = 256
 
 // streamState collects all of a stream but its entries.
 type streamState struct {
 	rdb.StreamInfo
 	consumers map[string]int // the indexes in the latest group
+	memory    int64
 }
 
 // addGroup adds a group, or continues the latest one. It copies the names, so that they keep no page in memory.
@@ -202,7 +212,9 @@ func (s *streamState) addGroup(part parts.Group) {
 		s.consumers = map[string]int{}
 	}
 	g := &s.Groups[len(s.Groups)-1]
+	s.memory += int64(len(part.Name) + groupItemSize*(1+len(part.Consumers)+len(part.Pending)))
 	for _, c := range part.Consumers {
+		s.memory += 2 * int64(len(c.Name))
 		s.consumers[string(c.Name)] = len(g.Consumers)
 		g.Consumers = append(g.Consumers, rdb.Consumer{Name: bytes.Clone(c.Name), Seen: c.SeenAt})
 	}

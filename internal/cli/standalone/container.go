@@ -12,6 +12,8 @@ import (
 	"syscall"
 
 	"github.com/quorddb/quord/internal/cli/redisconf"
+	"github.com/quorddb/quord/internal/node"
+	"github.com/quorddb/quord/internal/node/config"
 )
 
 // userVariable is set by the entry point of the image, to USER:GROUP, if the process is to take over the files and become that user.
@@ -27,63 +29,114 @@ func Load(args []string, stdin string, environ []string) (*redisconf.Settings, e
 		}
 		return s, err
 	}
+	return loadAsUser(load, func(s *redisconf.Settings, user, group int) {
+		for _, volume := range s.Volumes {
+			takeOver(volume, filesOfRedis(s), user, group)
+		}
+	})
+}
+
+// LoadServe is like Load for the settings of `quord serve`.
+func LoadServe(load func() (config.Serve, error)) (config.Serve, error) {
+	return loadAsUser(load, func(cfg config.Serve, user, group int) {
+		takeOver(filepath.Join(os.Getenv(redisconf.ImageVariable), "data"), filesOfServe(cfg), user, group)
+	})
+}
+
+// loadAsUser loads settings. If userVariable asks for it, it then calls take and gives up root.
+func loadAsUser[S any](load func() (S, error), take func(s S, user, group int)) (S, error) {
 	s, err := load()
 	var user, group int
-	if n, _ := fmt.Sscanf(os.Getenv(userVariable), "%d:%d", &user, &group); n < 2 || os.Getuid() != 0 {
+	if _, unset := fmt.Sscanf(os.Getenv(userVariable), "%d:%d", &user, &group); unset != nil || os.Getuid() != 0 {
 		return s, err
 	}
 	if err == nil {
-		for _, volume := range s.Volumes {
-			takeOver(volume, s, user, group)
-		}
+		take(s, user, group)
 	}
 	if err := errors.Join(syscall.Setgroups(nil), syscall.Setgid(group), syscall.Setuid(user)); err != nil {
-		return nil, fmt.Errorf("become the user %d: %w", user, err)
+		return s, fmt.Errorf("become the user %d: %w", user, err)
 	}
-	if errors.Is(err, fs.ErrPermission) { // a root with few capabilities cannot read the user's files
+	if err != nil { // a root with few capabilities cannot read the user's files
 		return load()
 	}
-	return s, err
+	return s, nil
+}
+
+// serverFiles are the paths that a server uses. An empty path stands for none.
+type serverFiles struct {
+	trees   []string // with all that is below them
+	written []string
+	read    []string
+}
+
+// filesOfNode returns the files that the settings of every node may name.
+func filesOfNode(cfg config.Serve) serverFiles {
+	return serverFiles{
+		trees: []string{cfg.BackupTo}, written: []string{cfg.UnixSocket, cfg.Audit},
+		read: append([]string{cfg.TLSCert, cfg.TLSKey, cfg.TokenFile}, cfg.BackupRecipients...),
+	}
+}
+
+func filesOfRedis(s *redisconf.Settings) serverFiles {
+	f, r := filesOfNode(s.Node), redisDir{s.Node.Dir, s.Files}
+	f.trees = append(f.trees, r.at(nodeDir), r.at(r.AOFDir))
+	f.written = append(f.written, r.at(r.RDB), r.at(r.AOF), s.LogFile, s.PIDFile)
+	return f
+}
+
+func filesOfServe(cfg config.Serve) serverFiles {
+	f := filesOfNode(cfg)
+	if below := filepath.Join(cfg.Dir, nodeDir); !node.Exists(cfg.Dir) && node.Exists(below) {
+		f.trees = append(f.trees, below)
+	} else {
+		f.trees = append(f.trees, node.Paths(cfg.Dir)...)
+	}
+	return f
 }
 
 // takeOver gives the server's files within a volume to a user. It follows no link out of the volume. A file that keeps its owner, such as
 // one that is mounted read-only, is reported when it is used.
-func takeOver(volume string, s *redisconf.Settings, user, group int) {
+func takeOver(volume string, files serverFiles, user, group int) {
+	volume, _ = filepath.Abs(volume) // after an error it is empty, and cannot be opened
 	root, err := os.OpenRoot(volume)
 	if err != nil {
 		return
 	}
 	defer root.Close()
 	// take changes the owner, unless all users have the wanted rights.
-	take := func(name string, wanted fs.FileMode) {
+	take := func(name string, wanted fs.FileMode) (exists bool) {
 		info, err := root.Lstat(name)
 		if err == nil && int(info.Sys().(*syscall.Stat_t).Uid) != user && (wanted == 0 || info.Mode()&wanted != wanted) {
-			_ = root.Lchown(name, user, group)
+			_ = root.Lchown(name, user, group) // the server reports the file if it needs it
 		}
+		return !errors.Is(err, fs.ErrNotExist)
 	}
 	const always, enter, read, change = 0, 0o001, 0o004, 0o007
 	reach := func(path string, wanted, ofParent fs.FileMode) (name string, within bool) {
-		name, err := filepath.Rel(volume, path)
-		if path == "" || err != nil || !filepath.IsLocal(name) {
+		absolute, unknown := filepath.Abs(path)
+		name, err := filepath.Rel(volume, absolute)
+		if path == "" || unknown != nil || err != nil || !filepath.IsLocal(name) {
 			return "", false
 		}
 		take(name, wanted)
-		for dir := name; dir != "."; ofParent = enter {
+		for dir := name; dir != "."; {
 			dir = filepath.Dir(dir)
-			take(dir, ofParent)
+			if take(dir, ofParent) { // otherwise the server has to make it in the directory above
+				ofParent = enter
+			}
 		}
 		return name, true
 	}
-	r := redisDir{s.Node.Dir, s.Files}
-	for _, tree := range []string{r.at(nodeDir), r.at(r.AOFDir), s.Node.BackupTo} {
-		if name, within := reach(tree, always, change); within && name != "." {
+	for _, tree := range files.trees {
+		if name, within := reach(tree, always, change); within && name != "." { // other services may share the volume
+			// The function returns no error, so the walk has none.
 			_ = fs.WalkDir(root.FS(), name, func(name string, _ fs.DirEntry, _ error) error { take(name, always); return nil })
 		}
 	}
-	for _, path := range []string{r.at(r.RDB), r.at(r.AOF), s.LogFile, s.PIDFile, s.Node.UnixSocket, s.Node.Audit} {
+	for _, path := range files.written {
 		reach(path, always, change)
 	}
-	for _, path := range []string{s.Node.TLSCert, s.Node.TLSKey} {
+	for _, path := range files.read {
 		reach(path, read, enter)
 	}
 }

@@ -1,12 +1,15 @@
 package standalone
 
 import (
+	"errors"
+	"io/fs"
 	"os"
 	"strings"
 	"syscall"
 	"testing"
 
 	"github.com/quorddb/quord/internal/cli/redisconf"
+	"github.com/quorddb/quord/internal/node/config"
 )
 
 // Another service that shares the volume keeps its files.
@@ -14,20 +17,38 @@ func TestOnlyTheServersFilesAreTakenOver(t *testing.T) {
 	if os.Getuid() != 0 {
 		t.Skip("needs root")
 	}
-	t.Chdir(t.TempDir())
-	const ours, foreign = "data/r/dump.rdb data/r/log/a.aof.manifest data/r/quord-node/store/x ", "data/pg/x data/r/notes etc/passwd"
-	writeFiles(t, ours+foreign)
-	if err := os.Symlink("../etc", "data/link"); err != nil {
-		t.Fatal(err)
+	redis := func(backupTo string) func() serverFiles {
+		s := &redisconf.Settings{Files: redisconf.Files{RDB: "dump.rdb", AOF: "a.aof", AOFDir: "log"}, LogFile: "data/link/passwd", PIDFile: "data/tmp/pid"}
+		s.Node.Dir, s.Node.BackupTo = "data/r", backupTo
+		return func() serverFiles { return filesOfRedis(s) }
 	}
-	s := &redisconf.Settings{Files: redisconf.Files{RDB: "dump.rdb", AOF: "a.aof", AOFDir: "log"}, LogFile: "data/link/passwd"}
-	s.Node.Dir = "data/r"
-	takeOver("data", s, 999, 999)
-	for names, want := range map[string]uint32{ours + "data data/r": 999, foreign + " data/pg etc": 0} {
-		for name := range strings.FieldsSeq(names) {
-			var info syscall.Stat_t
-			if err := syscall.Stat(name, &info); err != nil || info.Uid != want {
-				t.Errorf("%s belongs to %d, want %d: %v", name, info.Uid, want, err)
+	serve := func(dir string) func() serverFiles {
+		return func() serverFiles { return filesOfServe(config.Serve{Dir: dir, TLSKey: "data/tls.key"}) }
+	}
+	for name, c := range map[string]struct {
+		files      func() serverFiles
+		ours, dirs string
+		mode       fs.FileMode // of the volume
+	}{
+		"redis-server":             {redis(""), "data/r/dump.rdb data/r/log/a.aof.manifest data/r/quord-node/store/x", "data/r", 0o700},
+		"backups in the volume":    {redis("data"), "data/r/dump.rdb", "data/r", 0o755},
+		"serve":                    {serve("data"), "data/node.key data/join-token data/audit.head data/store/journal/x data/tls.key", "data/store", 0o755},
+		"serve after redis-server": {serve("data"), "data/quord-node/node.key data/quord-node/saved", "data/quord-node", 0o755},
+		"serve in a new directory": {serve("data/new/node"), "", "", 0o755},
+	} {
+		t.Chdir(t.TempDir())
+		const foreign = " data/pg/x data/r/notes data/notes data/tmp/x etc/passwd"
+		writeFiles(t, c.ours+foreign)
+		if err := errors.Join(os.Symlink("../etc", "data/link"), os.Chmod("data", c.mode), os.Chmod("data/tmp", 0o777)); err != nil {
+			t.Fatal(err)
+		}
+		takeOver("data", c.files(), 999, 999)
+		for paths, want := range map[string]uint32{c.ours + " data " + c.dirs: 999, foreign + " data/pg data/tmp etc": 0} {
+			for path := range strings.FieldsSeq(paths) {
+				var info syscall.Stat_t
+				if err := syscall.Stat(path, &info); err != nil || info.Uid != want {
+					t.Errorf("%s: %s belongs to %d, want %d: %v", name, path, info.Uid, want, err)
+				}
 			}
 		}
 	}

@@ -13,7 +13,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/rdbsave"
 	"github.com/quorddb/quord/internal/redis/rdb"
 	"github.com/quorddb/quord/internal/storage/store"
@@ -22,7 +21,7 @@ import (
 // Save writes one moment of the node into the files that Redis loads, and returns its time. After an error, each of these files is still
 // whole. Only one call may run at a time.
 func (d *Dir) Save(ctx context.Context, connect func() net.Conn, log *slog.Logger) (time.Time, error) {
-	cut, err := rdbsave.Open(ctx, client.Login{Addr: "this node", Through: connect})
+	cut, err := rdbsave.Open(ctx, connect)
 	if err != nil {
 		return time.Time{}, fmt.Errorf("save %s: %w", d.redis.RDB, err)
 	}
@@ -66,7 +65,19 @@ func (d *Dir) Leave(ctx context.Context, connect func() net.Conn, log *slog.Logg
 	if old, _ := exists(d.redis.at(d.redis.AOF + keptSuffix)); old { // it is only for a warning
 		log.Warn("go back to Redis 7 or later: Redis 6 ignores the new files, and would start without keys")
 	}
-	return d.record(leftFile, d.redis.listing())
+	if err := d.record(leftFile, d.redis.listing()); err != nil {
+		return err
+	}
+	return os.RemoveAll(filepath.Join(d.Path, stoppedFile))
+}
+
+// SaveAndStop is Save and NoteStop for a node without clients.
+func (d *Dir) SaveAndStop(ctx context.Context, connect func() net.Conn, log *slog.Logger) error {
+	at, err := d.Save(ctx, connect, log)
+	if err != nil {
+		return err
+	}
+	return d.NoteStop(at.Unix())
 }
 
 // syncEvery is the number of bytes after which a draft is synced. A single sync at its end would hold up the node's journal.

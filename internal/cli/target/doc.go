@@ -11,6 +11,8 @@
 // sends the command again. Redis stands for any deployment, Quord included, and is for commands that depend on the keys which the server
 // has. It repeats no write: after a failure, the caller begins a new attempt and compares the keys again.
 //
+// A Cut is one moment of a cluster, which a backup or a save reads through a Quord.
+//
 // KindOf decides for all copies which errors may pass.
 //
 // Concurrency: one goroutine uses a Quord or a Redis.

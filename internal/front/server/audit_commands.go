@@ -29,7 +29,7 @@ var (
 	// unrecorded have the flag, and change nothing or only restore data. An operation follows the name of a command that has no subcommands.
 	unrecorded = nameSet(`config|get config|rewrite slowlog|get slowlog|len latency|latest latency|history latency|graph latency|doctor
 		latency|histogram client|list client|no-evict acl|list acl|users acl|getuser acl|dryrun acl|save acl|load module|list
-		bgrewriteaof cluster|replicas cluster|slaves quord.token|list quord.keyspace|list quord.backup|read quord.backup|keep quord.backup|close
+		bgrewriteaof replconf cluster|replicas cluster|slaves quord.token|list quord.keyspace|list quord.backup|read quord.backup|keep quord.backup|close
 		quord.backup|end quord.ledger|list quord.ledger|trust quord.hints|list quord.attempt quord.slowlog quord.clients
 		quord.backup|archived quord.backup|standby quord.standby|ask quord.standby|answer`)
 	// withoutSecrets have only arguments that the log may show.

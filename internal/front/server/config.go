@@ -30,6 +30,8 @@ type Config struct {
 	AuditWrites []string
 	// Saver makes the backups for SAVE and BGSAVE; by default nothing is saved.
 	Saver *operator.Saver `json:"-"`
+	// RDB makes the files for SYNC, which is refused without it.
+	RDB PrepareRDB `json:"-"`
 	// Searches holds the parsed searches, which sessions share with the leaders on this node. It may be nil.
 	Searches *ft.Commands `json:"-"`
 	// Marks tells which messages about changed keys to expect; it may be nil.

@@ -17,7 +17,7 @@ import (
 )
 
 // fixedMemory lists the commands of the session whose arguments are a few fixed words or numbers, so their memory does not depend on them.
-var fixedMemory = strings.Fields(`bgsave flushall flushdb function|flush lolwut quit script|debug script|flush swapdb wait waitaof
+var fixedMemory = strings.Fields(`bgsave flushall flushdb function|flush lolwut quit replconf script|debug script|flush swapdb wait waitaof
 	quord.ca quord.clients quord.hints quord.leave quord.recover quord.ring quord.slowlog quord.split`)
 
 // A new command has to show what it takes at worst, or one call of it may kill a node.

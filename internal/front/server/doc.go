@@ -57,6 +57,10 @@
 // A trail writes logins, refusals, administrative commands and writes to the audit log (audit.go).
 // Flushes and changes of settings and users also go to package report, with or without that log (noteChange).
 //
+// # RDB files
+//
+// SYNC sends one moment of the cluster to `redis-cli --rdb` (sync.go). Config.RDB makes the file, as a client within the process.
+//
 // # Caches in clients
 //
 // readers notes which client with CLIENT TRACKING has read which keys. When a leader publishes changed keys, Deliver tells these clients

@@ -70,6 +70,7 @@ type Server struct {
 	readers         readers
 	hot             *hot.Keys
 	othersHotKeys   othersHotKeys
+	syncTurn        chan struct{} // holds a value while no SYNC makes a file
 	loginThrottle   auth.Throttle
 	monitors        monitors
 	purges          purges
@@ -110,8 +111,9 @@ func New(cfg Config, backend Backend) (*Server, error) {
 		users:     users.New(users.Config{Password: cfg.Password, RedisRules: cfg.Standalone != nil, Store: backend, Log: cfg.Log}),
 		pipelines: pipelines, seats: input.NewSeats(pipelines.Pipelines()), input: budget.New(cfg.MaxInput), replies: budget.New(cfg.MaxReplies),
 		listeners: map[net.Listener]struct{}{}, sessions: map[int64]*session{},
-		monitors: monitors{sessions: map[*session]struct{}{}}, topics: newTopics(),
+		monitors: monitors{sessions: map[*session]struct{}{}}, topics: newTopics(), syncTurn: make(chan struct{}, 1),
 	}
+	s.syncTurn <- struct{}{}
 	s.couriers.passed.L = &s.couriers.mu
 	s.hot = hot.New(hot.Config{MaxBytes: cfg.MaxCopies, MaxValue: cfg.MaxValue}, backend)
 	s.runID, s.cursors = newRunID(), cursors.New(int(cfg.MaxReplies))

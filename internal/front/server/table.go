@@ -82,7 +82,7 @@ var handlers = map[string]handler{
 	"quord.standby": quordStandby, "quord.follow": quordFollow, "quord.slowlog": quordReport, "quord.clients": quordReport, "quord.usage": quordUsage,
 	"asking": clusterOnly(acceptMode),
 
-	"role": replicationRole, "lastsave": (*session).lastSave, "save": save,
+	"role": replicationRole, "lastsave": (*session).lastSave, "save": save, "sync": syncRDB, "replconf": replConf,
 	"bgsave": bgSave, "bgrewriteaof": reply([]byte("+Background append only file rewriting started\r\n")),
 	"lolwut": (*session).lolwut, "module|list": moduleList,
 	"acl|whoami": whoAmI, "acl|cat": (*session).aclCat, "acl|genpass": (*session).aclGenPass,
@@ -105,7 +105,7 @@ var handlers = map[string]handler{
 
 // barriers are the commands of the Session that depend on earlier commands of the pipeline, or whose reply separates
 // messages to the client (see outbox).
-var barriers = map[string]bool{"info": true, "hello": true, "reset": true, "monitor": true, "quord.session": true, "quord.follow": true, "client|tracking": true, "client|list": true, "client|kill": true, "client|unblock": true, "acl|log": true, "auth": true, "bgsave": true}
+var barriers = map[string]bool{"info": true, "hello": true, "reset": true, "monitor": true, "quord.session": true, "quord.follow": true, "client|tracking": true, "client|list": true, "client|kill": true, "client|unblock": true, "acl|log": true, "auth": true, "bgsave": true, "sync": true}
 
 // waitForGroups are the commands of the Session that wait for tablets or for the system group. They are barriers, too.
 var waitForGroups = map[string]bool{"wait": true, "waitaof": true, "watch": true, "config|set": true, "acl|setuser": true, "acl|deluser": true, "save": true}
@@ -122,7 +122,7 @@ func newTable() (map[*eval.Spec]*entry, *entry, error) {
 		e.asksTablets = spec.Where == eval.Cluster && !strings.HasPrefix(e.name, "quord.") || waitForGroups[e.name]
 		e.staysOnLoop = e.name == "watch" || e.name == "scan" || e.name == "randomkey" || e.name == "wait" || e.name == "waitaof" || e.name == "ft.search"
 		e.listsKeys = e.name == "scan" || e.name == "keys"
-		e.waits = e.name == "wait" || e.name == "waitaof" || e.name == "quord.changes"
+		e.waits = e.name == "wait" || e.name == "waitaof" || e.name == "quord.changes" || e.name == "sync"
 		e.publishes = e.name == "publish" || e.name == "spublish"
 		e.confirms = spec.Flags&eval.PubSub != 0 && strings.HasSuffix(e.name, "subscribe")
 		e.barrier = e.barrier || e.confirms

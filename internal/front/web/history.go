@@ -47,7 +47,7 @@ const (
 // waiting lists the commands that may wait on purpose, or for the long work of an operator. Their times are no latency.
 // The dashboard in deploy/monitoring leaves out the same.
 var waiting = []string{
-	"blmove", "blmovem", "blmpop", "blpop", "brpop", "brpoplpush", "bzmpop", "bzpopmax", "bzpopmin", "wait", "waitaof", "xread", "xreadgroup", "save",
+	"blmove", "blmovem", "blmpop", "blpop", "brpop", "brpoplpush", "bzmpop", "bzpopmax", "bzpopmin", "wait", "waitaof", "xread", "xreadgroup", "save", "sync",
 	"quord.attempt", "quord.backup", "quord.changes", "quord.keyspace", "quord.leave", "quord.recover",
 	"quord.remove", "quord.replace", "quord.setting", "quord.split", "quord.usage",
 }

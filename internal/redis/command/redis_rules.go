@@ -9,7 +9,7 @@ import (
 )
 
 // absentAdmin are the commands in the category @admin of Redis or Valkey that Quord lacks. Their subcommands count too.
-var absentAdmin = strings.Fields(`failover psync replconf replicaof slaveof sync debug pfdebug pfselftest shutdown sentinel commandlog
+var absentAdmin = strings.Fields(`failover psync replicaof slaveof debug pfdebug pfselftest shutdown sentinel commandlog
 	module cluster hotkeys backup`)
 
 // ConfineAsInRedis returns a user whose rules were written for Redis. A selector that denies an administrative command of Redis then also

@@ -14,7 +14,7 @@ var ruleTable *acl.Table
 func RuleTable() *acl.Table { return ruleTable }
 
 // absent are commands of Redis and Valkey that Quord lacks. Rules may name them, so that existing rules such as -debug stay valid.
-const absent = `failover psync replconf replicaof slaveof sync restore-asking migrate debug pfdebug pfselftest clusterscan shutdown sentinel
+const absent = `failover psync replicaof slaveof restore-asking migrate debug pfdebug pfselftest clusterscan shutdown sentinel
 	commandlog commandlog|get commandlog|help commandlog|len commandlog|reset module|load module|loadex module|unload client|import-source
 	cluster|addslots cluster|addslotsrange cluster|bumpepoch cluster|count-failure-reports cluster|delslots cluster|delslotsrange
 	cluster|failover cluster|flushslots cluster|forget cluster|links cluster|meet cluster|replicate cluster|reset cluster|saveconfig

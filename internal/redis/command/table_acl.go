@@ -79,6 +79,16 @@ var saveCommands = []eval.Spec{
 		Name: "bgsave", Summary: "Begins a backup.", Since: "1.0.0", Complexity: eval.Constant, Arity: -1,
 		Flags: eval.Admin | eval.NoScript | eval.NoAsyncLoading, Arguments: []eval.Argument{eval.Choice("operation", eval.Word("SCHEDULE"), eval.Word("CANCEL"))},
 	},
+	{
+		Name: "sync", Summary: "Sends one moment of the cluster as an RDB file.", Since: "1.0.0", Complexity: "O(N) where N is the size of all keys.",
+		Arity: 1, Flags: eval.Admin | eval.NoScript | eval.NoAsyncLoading | eval.NoMulti, Databases: eval.AllDatabases,
+		Format: format.ScriptInfo.Since, // for scripts; a session takes it in every format
+	},
+	{
+		Name: "replconf", Summary: "Sets the options of SYNC.", Since: "3.0.0", Complexity: eval.Constant,
+		Arity: -1, Flags: eval.Admin | eval.NoScript | eval.Loading | eval.Stale | eval.AllowBusy,
+		Format: format.ScriptInfo.Since, // like SYNC
+	},
 	{Name: "bgrewriteaof", Summary: "Has nothing to do: the log is compacted all the time.", Since: "1.0.0", Complexity: eval.Constant, Arity: 1, Flags: eval.Admin | eval.NoScript | eval.NoAsyncLoading},
 	{
 		Name: "lastsave", Summary: "Returns the Unix time of the latest backup.", Since: "1.0.0", Complexity: eval.Constant, Arity: 1,

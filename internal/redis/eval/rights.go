@@ -166,6 +166,8 @@ func (s *Spec) appendNeededKeys(f format.Number, keys []acl.Key, args [][]byte) 
 		return append(keys, acl.Key{Name: args[1]})
 	case s.Name == "quord.changes": // history has the values of all keys, also of deleted ones
 		return append(keys, acl.Key{Name: []byte("QUORD.CHANGES"), Access: acl.ReadAll})
+	case s.Name == "sync":
+		return append(keys, acl.Key{Name: []byte("SYNC"), Access: acl.ReadAll})
 	case isBroadcast(s, args):
 		return append(keys, acl.Key{Name: []byte("BCAST"), Access: acl.ReadAll})
 	case s.Keyword != "":

@@ -13,7 +13,7 @@ import (
 const introduction = `# Commands
 
 Quord follows the commands, options and error texts of Redis 7.2, and has those that Redis 8.8 and Valkey 9.1 have added for the same types.
-It reports the version 7.4.0, which redis-py and Jedis require for their client-side caches.
+It reports the version 7.4.0, which redis-py and Jedis require for their client-side caches. A [setting](configuration.md#settings-of-a-running-cluster) chooses another one.
 
 This page is generated from the command table. The notes name the differences from Redis, and [some commands are much slower](performance-collections.md#what-is-slow).
 COMMAND DOCS returns the purpose, syntax and complexity of every command. The page shows the syntax of [Quord's own](#commands-of-quord-alone).
@@ -67,11 +67,11 @@ func Page() string {
 	for _, s := range otherSections {
 		writeTable(&b, s)
 	}
-	b.WriteString("\n## Missing\n| commands of Valkey 9.1 | reason |\n|---|---|\n")
+	b.WriteString("\n## Missing\n| commands of Redis 8 and Valkey 9.1 | reason |\n|---|---|\n")
 	for _, m := range missing {
 		fmt.Fprintf(&b, "| %s | %s |\n", shown(strings.Fields(m.commands)), m.reason)
 	}
-	b.WriteString(missingOfRedis8)
+	b.WriteString(missingOfSearch)
 	writeMissingInScripts(&b)
 	return b.String()
 }

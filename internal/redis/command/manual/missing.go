@@ -2,11 +2,11 @@ package manual
 
 import "strings"
 
-// missing lists commands of Valkey 9.1 that Quord lacks, by reason.
+// missing lists commands of Redis 8 and Valkey 9.1 that Quord lacks, by reason.
 var missing = []struct{ reason, commands string }{
 	{
 		"Replicas follow the leader by Raft; nobody configures them.",
-		"failover psync replconf replicaof slaveof sync",
+		"failover psync replicaof slaveof",
 	},
 	{
 		"`quord serve --join`, `quord leave` and `quord remove` change the members, and the slots are distributed by themselves.",
@@ -15,7 +15,7 @@ var missing = []struct{ reason, commands string }{
 			"cluster|saveconfig cluster|set-config-epoch cluster|setslot cluster|cancelslotmigrations cluster|flushslot " +
 			"cluster|getslotmigrations cluster|migrateslots cluster|syncslots",
 	},
-	{"Only a resharding of Redis Cluster needs them.", "cluster|countkeysinslot cluster|getkeysinslot restore-asking"},
+	{"Only a resharding of Redis Cluster needs them.", "cluster|countkeysinslot cluster|getkeysinslot cluster|migration restore-asking trimslots"},
 	{"MIGRATE at a Redis server moves keys to Quord. Keys never have to be moved between nodes of a cluster.", "migrate"},
 	{"Modules cannot be loaded.", "module|load module|loadex module|unload"},
 	{"They examine the inside of a Redis process.", "debug pfdebug pfselftest"},
@@ -24,13 +24,22 @@ var missing = []struct{ reason, commands string }{
 	{"SLOWLOG has the slow commands; large ones are not recorded.", "commandlog commandlog|get commandlog|help commandlog|len commandlog|reset"},
 	{"Keys also expire during an import.", "client|import-source"},
 	{"SIGTERM stops a node. Only [`quord redis-server`](redis-server.md) has this command.", "shutdown"},
+	{"`quord status` names the hot keys.", "hotkeys hotkeys|get hotkeys|help hotkeys|reset hotkeys|start hotkeys|stop"},
+	{
+		"Quord has no vector sets. [Search](search.md) finds the nearest vectors in hashes and JSON documents.",
+		"vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim",
+	},
+	{
+		"Quord has no arrays.",
+		"arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget armset arnext arop arring arscan arseek arset",
+	},
+	{"Quord has no time series and no t-digests.", "ts.* tdigest.*"},
+	{"They concern the inside of Redis's cuckoo filters.", "cf.compact cf.debug"},
+	{"They came after Redis 8.8. Quord has [its own backups](backup.md).", "backup himport"},
 }
 
-// missingOfRedis8 follows the table of missing commands.
-const missingOfRedis8 = `
-Of Redis 8, Quord does not offer vector sets, arrays, time series, TDIGEST.*, CF.COMPACT and CF.DEBUG.
-[Search](search.md) names the parts of FT.* that it lacks. In the place of HOTKEYS, ` + "`quord status`" + ` names the hot keys.
-`
+// missingOfSearch follows the table of missing commands.
+const missingOfSearch = "\n[Search](search.md) names the commands and options of FT.* that Quord lacks.\n"
 
 // Missing reports whether doc/commands.md gives a reason why Quord lacks a command of Redis.
 func Missing(name string) bool {
