@@ -49,6 +49,7 @@ func TestSearchAmongOtherCommands(t *testing.T) {
 				{"changes of users", searchChangesOfUsers},
 				{"cursors", searchWithCursors},
 				{"DD", searchDropsDocuments},
+				{"FILTER", searchWithAFilter},
 				{"databases", searchInDatabases},
 				{"cluster clients", searchOfClusterClients},
 			} {
@@ -157,7 +158,10 @@ func searchDuringAPause(t *testing.T, s searchCluster) {
 func searchInScripts(t *testing.T, s searchCluster) {
 	c := s.at(t, 0)
 	c.story(`FT.CREATE i SCHEMA n NUMERIC => OK`)
-	for _, command := range []string{"FT.SEARCH i *", "FT.AGGREGATE i *", "FT.INFO i", "FT._LIST", "FT.CURSOR READ i 1", "FT.DROPINDEX i", "FT.CREATE j SCHEMA n TAG"} {
+	for _, command := range []string{
+		"FT.SEARCH i *", "FT.AGGREGATE i *", "FT.HYBRID i SEARCH * VSIM @v v", "FT.ALIASLIST i",
+		"FT.INFO i", "FT._LIST", "FT.CURSOR READ i 1", "FT.DROPINDEX i", "FT.CREATE j SCHEMA n TAG",
+	} {
 		c.story(`EVAL return(redis.call(unpack(ARGV))) 0 ` + command + ` => ERR ...not allowed from script...`)
 	}
 	c.story(`
@@ -186,6 +190,12 @@ func searchOfUsers(t *testing.T, s searchCluster) {
 		FT.SEARCH own * => [1 a:x:1 [n 1 kind Toy]]
 		FT.AGGREGATE shared * GROUPBY 0 REDUCE SUM 1 @n AS sum => [1 [sum 3]]
 		FT.INFO shared => ...num_docs 2...
+		FT.ALIASLIST own => []
+		FT.ALIASLIST all => NOPERM User ada has no permissions to access the '*' key
+		FT.HYBRID all SEARCH * VSIM @v $v => NOPERM User ada has no permissions to access the '*' key
+		MULTI => OK
+		FT.ALIASLIST all => QUEUED
+		EXEC => [NOPERM User ada has no permissions to access the '*' key]
 		FT.TAGVALS own kind => [toy]
 		FT.TAGVALS all n => NOPERM User ada has no permissions to access the '*' key
 		FT.SEARCH all * => NOPERM User ada has no permissions to access the '*' key
@@ -393,4 +403,25 @@ func TestSearchWaitsForTheRebuild(t *testing.T) {
 		count--
 		c.story(fmt.Sprintf(first, count))
 	}
+}
+
+// Searches and DD see only the keys that pass the FILTER. FT.HYBRID and FT.ALIASLIST see the earlier commands of their transaction.
+func searchWithAFilter(t *testing.T, s searchCluster) {
+	c := s.at(t, 1)
+	c.fill("a:", 600)
+	c.story(`
+		FT.CREATE i FILTER @n>=100 SCORE_FIELD n LANGUAGE_FIELD l SCHEMA v VECTOR FLAT 6 TYPE UINT8 DIM 1 DISTANCE_METRIC L2 => OK
+		FT.INFO i => ...filter @n>=100 language_field l score_field n...num_docs 500 ...
+		MULTI => OK
+		FT.ALIASADD live i => QUEUED
+		FT.ALIASLIST i => QUEUED
+		HSET a:1 n 100 v a => QUEUED
+		HSET a:599 n 0 v b => QUEUED
+		FT.HYBRID live SEARCH * VSIM @v b LOAD 1 @__key LIMIT 0 2 => QUEUED
+		EXEC => [OK [live] 1 1 [total_results 21 results [[__key a:1] [__key a:598]] warnings [] execution_time ...]]
+		FT.ALIASLIST i => [live]
+		FT.ALIASLIST live => SEARCH_INDEX_NOT_FOUND Index not found: live
+		FT.DROPINDEX i DD => OK
+		EXISTS a:0 a:599 => 2
+		DBSIZE => 100`)
 }

@@ -20,6 +20,7 @@ const (
 	nearestRows               // KNN
 	sumsByColor               // FT.AGGREGATE with GROUPBY
 	articleCount              // FT.INFO
+	hybridRows                // FT.HYBRID with a window for all articles
 	questionKinds
 )
 
@@ -53,6 +54,13 @@ func newQuestion(chance *rand.Rand, kind questionKind, of source) *question {
 		return q
 	case sumsByColor:
 		q.args = append([]string{"FT.AGGREGATE", index, query}, strings.Fields("GROUPBY 1 @color REDUCE COUNT 0 AS count REDUCE SUM 1 @price AS sum")...)
+		return q
+	case hybridRows:
+		nearQuery, passesNear := drawFilter(chance)
+		q.matches = func(c *content) bool { return c.source == of && (passes(c) || passesNear(c)) }
+		q.args = slices.Concat(
+			[]string{"FT.HYBRID", index, "SEARCH", query, "VSIM", "@vector", vectorBytes(drawVector(chance)), "KNN", "2", "K", "1000", "FILTER", nearQuery},
+			strings.Fields("COMBINE RRF 2 WINDOW 1000 NOSORT LOAD 6 @__key @color @price "+serial+" AS serial"))
 		return q
 	case cheapestRows:
 		q.limit, q.rankField, q.rank = 1+chance.IntN(8), "price", func(c *content) int { return c.price }
@@ -140,6 +148,12 @@ func (q *question) judge(reply string, sights []sight, now time.Duration) string
 		return judgeSums(rows, sights)
 	case articleCount:
 		total = fieldsOf(v)["num_docs"]
+	case hybridRows:
+		total, rows = fieldsOf(v)["total_results"], nil
+		for _, row := range v.Elems[3].Elems {
+			rows = append(rows, row.Elems[1], row) // the first field is the key
+		}
+		fallthrough
 	case allRows, nearestRows:
 		least, most = len(rows)/2, len(rows)/2
 		fallthrough

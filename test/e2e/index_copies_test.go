@@ -16,7 +16,8 @@ import (
 func newIndexedSite(ctx context.Context, t *testing.T) site {
 	n := newCluster(t, cluster.Config{Nodes: 1, Tablets: 4}).Nodes[0]
 	s := site{n, client(t, n), t.TempDir()}
-	s.do(ctx, t, "FT.CREATE users PREFIX 1 user: SCHEMA name TAG", "FT.ALTER users SCHEMA ADD age NUMERIC", "FT.ALIASADD people users",
+	s.do(ctx, t, "FT.CREATE users PREFIX 1 user: FILTER @age!=35 SCORE_FIELD s LANGUAGE_FIELD l SCHEMA name TAG",
+		"FT.ALTER users SCHEMA ADD age NUMERIC", "FT.ALIASADD people users",
 		"FT.CREATE notes PREFIX 1 note: SCHEMA text TEXT", "HSET user:1 name ada age 36", "HSET note:1 text hello")
 	return s
 }

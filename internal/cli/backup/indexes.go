@@ -41,6 +41,9 @@ func (r *restoring) planIndexes(ctx context.Context, c *Content) (commands [][]s
 	if err := r.format.Require(format.Search, "a backup with indexes"); err != nil {
 		return nil, fmt.Errorf("%w; or %s", err, advice)
 	}
+	if err := r.format.AtLeast(c.indexes.Needs(), "an option of an index in the backup"); err != nil {
+		return nil, fmt.Errorf("%w; or %s", err, advice)
+	}
 	var present *catalog.Catalog
 	reply, err := r.cluster.Do(ctx, "QUORD.INDEXES")
 	if err == nil {

@@ -105,3 +105,15 @@ func TestARestoreOfIndexes(t *testing.T) {
 		})
 	}
 }
+
+// A cluster that cannot take an index must refuse the restore before it gets any key.
+func TestARestoreOfAFilterNeedsFormat6(t *testing.T) {
+	indexes, err := catalog.Empty.After(commandsOf("FT.CREATE a FILTER @t==1 SCHEMA t TAG"))
+	must(t, err)
+	r := restoring{format: format.Search6.Since - 1}
+	c := Content{indexes: indexes}
+	c.Indexes = 1
+	if _, err := r.planIndexes(t.Context(), &c); !strings.Contains(fmt.Sprint(err), "needs format 6") {
+		t.Errorf("got %v", err)
+	}
+}

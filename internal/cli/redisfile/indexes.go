@@ -26,6 +26,7 @@ const maxOmitted = 1 << 16
 var (
 	errEncoded  = errors.New("the file has it only in the encoding of the search module")
 	errSynonyms = errors.New("it has synonyms, which Quord lacks")
+	errFiltered = errors.New("it deletes the documents of an index with a FILTER: import an RDB file, or run BGREWRITEAOF first")
 	errDeleted  = errors.New("it deletes the documents of an index whose definition cannot be read: import an RDB file, or run BGREWRITEAOF first")
 )
 
@@ -138,6 +139,9 @@ func (r *replay) deleteDocuments(ctx context.Context, name string) error {
 	index, err := d.Index()
 	if err != nil {
 		return err
+	}
+	if index.Filter != nil {
+		return errFiltered
 	}
 	kind := keycopy.Hash
 	if index.On == schema.JSON {

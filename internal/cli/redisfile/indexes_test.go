@@ -33,6 +33,7 @@ func TestIndexesOfFiles(t *testing.T) {
 		{snapshot, create + "FLUSHALL", "[] [] []"},
 		{snapshot, create + "FT._ALIASADDIFNX live a; FT.ALIASUPDATE live old", "[" + created + "] [old] []"},
 		{snapshot, "FT._DROPINDEXIFX old DD", "run BGREWRITEAOF first"},
+		{"", "FT.CREATE a FILTER @t==1 SCHEMA t TAG; HSET e t x; FT.DROPINDEX a DD", "run BGREWRITEAOF first"},
 		{"", create + create + "SELECT 1; FLUSHDB", "[" + created + "] [] []"},
 		{
 			"", create + "FT.ALIASADD x a; FT.ALIASADD y a; FT._ALIASDELIFX x; FT._ALTERIFNX y SCHEMA ADD n NUMERIC",

@@ -79,15 +79,15 @@ func texts(args [][]byte) []string {
 	return words
 }
 
-// changesIndexes reports whether a queued command changes the definitions in the transaction's log entry.
-func changesIndexes(q queuedCommand) bool {
+// usesDefinition reports whether a queued command changes or shows the definition of one index in the transaction's log entry.
+func usesDefinition(q queuedCommand) bool {
 	spec := q.entry.spec
-	return spec.Categories&eval.SearchCategory != 0 && spec.IsWrite() && !isSearch(spec, q.args)
+	return spec.Categories&eval.SearchCategory != 0 && (spec.IsWrite() || spec.Name == "ft.aliaslist") && !isSearch(spec, q.args)
 }
 
 // needsCheck reports whether a transaction needs checkQueuedChanges.
 func needsCheck(c *session, queue []queuedCommand) bool {
-	return !c.rights.now().All() && slices.ContainsFunc(queue, changesIndexes)
+	return !c.rights.now().All() && slices.ContainsFunc(queue, usesDefinition)
 }
 
 // checkQueuedChanges is checkChange for the commands of a transaction, each after the changes before it. A refused one becomes a command
@@ -102,7 +102,7 @@ func checkQueuedChanges(c *session, queue []queuedCommand) error {
 	defer func() { c.transaction.executing = false }()
 	changes := 0
 	for i, q := range queue {
-		if !changesIndexes(q) {
+		if !usesDefinition(q) {
 			continue
 		}
 		if changes++; changes > catalog.MaxIndexes { // each one copies the catalog

@@ -44,6 +44,18 @@ func describeIndexes(reply func(out []byte, c *catalog.Catalog) []byte) handler 
 	}
 }
 
+// listAliases implements FT.ALIASLIST.
+func listAliases(c *session, args [][]byte, out []byte) []byte {
+	indexes, err := allkeys.Indexes(c.srv.newHost())
+	if err == nil {
+		err = checkChange(c, indexes, args)
+	}
+	if err != nil {
+		return appendSearchError(c, args, err, out)
+	}
+	return command.AppendAliases(out, indexes, string(args[1]))
+}
+
 // dropIndex implements FT.DROPINDEX index [DD].
 func dropIndex(c *session, args [][]byte, out []byte) []byte {
 	if !command.DropsDocuments(command.Lookup(args[0]), args) {

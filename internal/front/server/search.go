@@ -17,7 +17,7 @@ import (
 	"github.com/quorddb/quord/internal/serving/gather"
 )
 
-// search implements FT.SEARCH, FT.AGGREGATE and FT.INFO. Package gather executes them.
+// search implements FT.SEARCH, FT.AGGREGATE, FT.HYBRID and FT.INFO. Package gather executes them.
 func search(c *session, args [][]byte, out []byte) []byte {
 	var giveWay func() error
 	if ft.CallBytes(args) > smallQuery {

@@ -7,6 +7,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
 	indexes "github.com/quorddb/quord/internal/redis/search/catalog"
+	"github.com/quorddb/quord/internal/redis/search/schema"
 )
 
 // The definitions of the indexes travel like the libraries of functions: every tablet has all of them, and one batch changes all tablets.
@@ -53,13 +54,29 @@ func changeIndexes(name string) eval.Func {
 			words = append(words, string(arg))
 		}
 		v.Spend(catalogWork * size)
-		next, err := Indexes(v).Change(name, words)
+		next, err := Indexes(v).ChangeIn(v.Format(), name, words)
 		if err != nil {
 			return resp.AppendError(out, err.Error())
 		}
 		setIndexes(v, next)
 		return resp.AppendOK(out)
 	}
+}
+
+// formatOfChange is the OptionFormat of the commands that change the catalog.
+func formatOfChange(args [][]byte) format.Number {
+	if !eval.EqualFold(args[0], "ft.create") {
+		return format.Oldest
+	}
+	var words []string
+	size := 0
+	for _, arg := range args[2:] {
+		if size += len(arg) + 1; size > schema.MaxSize { // every format refuses it
+			return format.Oldest
+		}
+		words = append(words, string(arg))
+	}
+	return schema.Needs(words)
 }
 
 // evalIndex implements _index with the words of a client's command that changes the catalog.
@@ -119,6 +136,23 @@ func AppendIndexNames(out []byte, c *indexes.Catalog) []byte {
 		out = resp.AppendBulk(out, d.Name)
 	}
 	return out
+}
+
+// AppendAliases appends the reply to FT.ALIASLIST. As in Redis, an alias cannot name the index.
+func AppendAliases(out []byte, c *indexes.Catalog, index string) []byte {
+	if _, err := c.Concerned("ft.aliaslist", []string{index}); err != nil {
+		return resp.AppendError(out, err.Error())
+	}
+	aliases := c.AliasesOf(index)
+	out = resp.AppendSet(out, len(aliases))
+	for _, alias := range aliases {
+		out = resp.AppendBulk(out, alias)
+	}
+	return out
+}
+
+func evalAliasList(v eval.View, args [][]byte, out []byte) []byte {
+	return AppendAliases(out, Indexes(v), string(args[1]))
 }
 
 // AppendIndexCommands appends the reply to QUORD.INDEXES.

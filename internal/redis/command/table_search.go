@@ -46,6 +46,20 @@ var searchCommands = []eval.Spec{
 		Arguments: []eval.Argument{indexArg, {Name: "field", Type: "string"}},
 	},
 	{
+		Name: "ft.hybrid", Summary: "Ranks documents by both their words and their vectors.", Since: "8.4.0", Complexity: perDocument, Arity: -7,
+		Flags: eval.ReadOnly | eval.NoScript, Where: eval.Cluster, Format: format.Search6.Since, Databases: firstDatabase,
+		Arguments: []eval.Argument{
+			indexArg, eval.After("SEARCH", queryArg), eval.After("VSIM", eval.Argument{Name: "field", Type: "string"}),
+			{Name: "vector", Type: "string"},
+			optionsArg,
+		},
+	},
+	{
+		Name: "ft.aliaslist", Summary: "Returns the aliases of an index.", Since: "8.10.0", Complexity: "O(N) where N is the number of aliases.",
+		Arity: 2, Flags: eval.ReadOnly | eval.NoScript, Where: eval.Cluster, Inside: evalAliasList,
+		Format: format.Search6.Since, Databases: firstDatabase, Arguments: []eval.Argument{indexArg},
+	},
+	{
 		Name: "ft._list", Summary: "Returns the names of all indexes.", Since: "2.0.0", Complexity: "O(N) where N is the number of indexes.",
 		Arity: 1, Flags: eval.ReadOnly | eval.NoScript, Where: eval.Cluster, Inside: describeIndexes(AppendIndexNames),
 		Format: format.Search.Since, Databases: firstDatabase,
@@ -82,6 +96,7 @@ var internalSearchCommands = []eval.Spec{
 	{
 		Name: "_index", Summary: "Changes the definitions of the indexes.", Since: "0.1.0", Complexity: perTablet, Format: format.Search.Since,
 		Arity: -3, Flags: eval.Write | eval.Internal, Where: eval.Tablet, Scope: eval.OneRecord,
+		OptionFormat: func(args [][]byte) format.Number { return formatOfChange(args[1:]) },
 	},
 	{
 		Name: "_dropindexes", Summary: "Removes all indexes.", Since: "0.1.0", Complexity: perTablet, Format: format.Search.Since,
@@ -109,6 +124,7 @@ func indexChange(name, summary string, arity int, flags eval.Flags, arguments ..
 	return eval.Spec{
 		Name: name, Summary: summary, Since: "1.0.0", Complexity: perTablet, Arity: arity, Arguments: arguments, Format: format.Search.Since,
 		Flags: flags | eval.Write | eval.NoScript, Where: eval.Cluster, Inside: changeIndexes(name), Databases: firstDatabase,
+		OptionFormat: formatOfChange,
 	}
 }
 

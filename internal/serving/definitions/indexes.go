@@ -73,14 +73,28 @@ func findIndex(h fanout.Host, name string) (*catalog.Definition, error) {
 	return d, nil
 }
 
+// checkUnchanged returns an error unless an index still has its definition.
+func checkUnchanged(h fanout.Host, d *catalog.Definition) error {
+	now, err := findIndex(h, d.Name)
+	if err == nil && !d.Equal(now) {
+		return fanout.Refusal("ERR the definition of the index has changed meanwhile")
+	}
+	return err
+}
+
 // deletedAtOnce is about the number of documents that one command deletes.
 const deletedAtOnce = 256
 
 var globEscapes = strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`)
 
-// deleteDocuments deletes the keys of database 0 that match the index's prefixes and type. It stops if the definition changes.
+// deleteDocuments deletes the keys of database 0 that match the index's prefixes, type and FILTER. It stops if the definition changes.
 func deleteDocuments(c fanout.Client, d *catalog.Definition, x *schema.Index) (deleted int64, err error) {
 	c.Database, c.Shard = 0, nil
+	if x.Filter != nil {
+		f := filteredDrop{client: &c, definition: d}
+		err = f.run()
+		return f.deleted, err
+	}
 	o := eval.ScanOptions{Count: deletedAtOnce, Type: []byte(record.Hash.String())}
 	if x.On == schema.JSON {
 		o.Type = []byte(record.JSON.String())
@@ -93,12 +107,8 @@ func deleteDocuments(c fanout.Client, d *catalog.Definition, x *schema.Index) (d
 		if err != nil {
 			return deleted, err
 		}
-		now, err := findIndex(c.Host, d.Name)
-		if err != nil {
+		if err := checkUnchanged(c.Host, d); err != nil {
 			return deleted, err
-		}
-		if !d.Equal(now) {
-			return deleted, fanout.Refusal("ERR the definition of the index has changed meanwhile")
 		}
 		n, err := unlinkDocuments(&c, x, keys.Bulks)
 		deleted += n

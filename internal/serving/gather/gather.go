@@ -1,4 +1,4 @@
-// Package gather executes FT.SEARCH, FT.AGGREGATE, FT.INFO and FT.TAGVALS at the client's node: it asks the leaders of all tablets, and
+// Package gather executes FT.SEARCH, FT.AGGREGATE, FT.HYBRID, FT.INFO and FT.TAGVALS at the client's node: it asks the leaders of all tablets, and
 // merges their partial results (parts). A search returns a complete result or an error.
 //
 // # An attempt
@@ -188,6 +188,9 @@ func (s *Search) attempt() error {
 	}
 	if err == nil {
 		s.Result, err = s.Call.Merge(parts, s.Room)
+	}
+	if err == nil {
+		s.Result.Took = s.host.Now() - s.begun
 	}
 	return err
 }

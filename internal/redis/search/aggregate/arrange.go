@@ -26,6 +26,9 @@ func (p *Plan) arranging() *arrangeStep {
 	return p.arrange
 }
 
+// LimitByDefault keeps only ten rows, unless a SORTBY or a LIMIT applies to the result.
+func (p *Plan) LimitByDefault() { p.arranging() }
+
 func (p *Plan) addLimit(w *words) error {
 	if len(*w) < 2 {
 		return errorf("LIMIT requires two arguments")

@@ -15,7 +15,8 @@
 //
 // # Expressions
 //
-// doc/queries.md#expressions has the operands, the operators with their precedence, and the functions.
+// doc/queries.md#expressions has the operands, the operators with their precedence, and the functions. A Condition is an expression
+// outside of a plan.
 //
 // # Concurrency
 //

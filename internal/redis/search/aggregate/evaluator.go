@@ -6,6 +6,8 @@ type evaluator struct {
 	expression *expression
 	slots      []int   // the place in a row of each of the expression's properties
 	parameters []Value // the value of each of its parameters
+	// allowsMissing is set if reading a missing value is no error.
+	allowsMissing bool
 }
 
 func newEvaluator(r *run, e *expression) (*evaluator, error) {
@@ -33,7 +35,7 @@ func (e *evaluator) value(n *node, row []Value) Value {
 	switch n.kind {
 	case propertyNode:
 		v := row[e.slots[n.index]]
-		if v.kind() == missing {
+		if v.kind() == missing && !e.allowsMissing {
 			const format = "Could not find the value for a parameter name, consider using EXISTS if applicable for %.64s"
 			e.fail(errorf(format, e.expression.properties.list[n.index]))
 		}
@@ -75,19 +77,35 @@ func (e *evaluator) call(f *function, operands []node, row []Value) Value {
 			v := row[e.slots[operands[0].index]]
 			return boolean(v.kind() != missing && v.kind() != null)
 		}
-		return boolean(e.value(&operands[0], row).kind() != null)
+		return boolean(e.value(&operands[0], row).kind() > null)
 	case caseFunction:
 		if e.value(&operands[0], row).isTrue() {
 			return e.value(&operands[1], row)
 		}
 		return e.value(&operands[2], row)
 	}
+	if f.callList != nil {
+		args := make([]Value, len(operands))
+		if !e.setArguments(args, f, operands, row) {
+			return Value{}
+		}
+		return f.callList(e.budget, args)
+	}
 	var args arguments
+	if !e.setArguments(args[:], f, operands, row) {
+		return Value{}
+	}
+	return f.call(e.budget, args)
+}
+
+// setArguments evaluates the operands of a call, and reports whether they have the right types.
+func (e *evaluator) setArguments(args []Value, f *function, operands []node, row []Value) bool {
 	for i := range operands {
 		args[i] = e.value(&operands[i], row)
 		if i < f.texts && args[i].kind() != text {
-			return e.fail(errorf("Invalid type for argument %d in function '%s': expected a string", i, f.name))
+			e.fail(errorf("Invalid type for argument %d in function '%s': expected a string", i, f.name))
+			return false
 		}
 	}
-	return f.call(e.budget, args)
+	return true
 }

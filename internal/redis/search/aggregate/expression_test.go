@@ -170,7 +170,7 @@ func TestErrorsOfExpressions(t *testing.T) {
 		{`1 + "a\"`, `Syntax error at offset 4 near '"a\"': the string has no closing quote`},
 		{"1 < 2 < 3", "Syntax error at offset 6 near '<': join comparisons with && or ||"},
 		{"1 + n", "Syntax error at offset 4 near 'n': Unknown symbol 'n'"},
-		{"year(1)", "Syntax error at offset 0 near 'year': Unknown function name 'year', or the function is not supported"},
+		{"week(1)", "Syntax error at offset 0 near 'week': Unknown function name 'week', or the function is not supported"},
 		{"abs(1 2)", "Syntax error at offset 6 near '2': expected an operator, ',' or ')'"},
 		{"abs(1,)", "Syntax error at offset 6 near ')': expected a value"},
 		{"abs()", "Syntax error at offset 0 near 'abs': Function 'abs' expects 1 arguments, but got 0"},

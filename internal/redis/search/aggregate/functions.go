@@ -3,6 +3,7 @@ package aggregate
 import (
 	"math"
 	"strings"
+	"time"
 )
 
 // constants are the words that stand for a value in an expression.
@@ -14,6 +15,8 @@ type function struct {
 	least, most int // arguments
 	texts       int // so many of the first arguments must be strings
 	call        func(*budget, arguments) Value
+	// callList takes the place of call if there may be more than three arguments.
+	callList func(*budget, []Value) Value
 }
 
 // arguments are those of a call. Optional ones that it lacks are missing.
@@ -25,6 +28,7 @@ var (
 	caseFunction   = &function{name: "case", least: 3, most: 3}
 )
 
+// functions is part of the format: see Condition.
 var functions = byName(
 	existsFunction,
 	caseFunction,
@@ -44,6 +48,19 @@ var functions = byName(
 	&function{name: "substr", least: 3, most: 3, texts: 1, call: substring},
 	&function{name: "to_number", least: 1, most: 1, call: convertToNumber},
 	&function{name: "to_str", least: 1, most: 1, call: convertToText},
+	&function{name: "format", least: 1, most: maxOperands, texts: 1, callList: formatText},
+	&function{name: "geodistance", least: 2, most: 4, callList: geoDistance},
+	&function{name: "timefmt", least: 1, most: 2, call: formatTime},
+	&function{name: "parsetime", least: 2, most: 2, texts: 2, call: parseTime},
+	ofDate("minute", startOf(60)),
+	ofDate("hour", startOf(60*60)),
+	ofDate("day", startOf(24*60*60)),
+	ofDate("month", startOfMonth),
+	ofDate("year", time.Time.Year),
+	ofDate("dayofweek", time.Time.Weekday),
+	ofDate("dayofmonth", time.Time.Day),
+	ofDate("dayofyear", func(t time.Time) int { return t.YearDay() - 1 }),
+	ofDate("monthofyear", func(t time.Time) time.Month { return t.Month() - 1 }),
 )
 
 func byName(all ...*function) map[string]*function {
@@ -184,4 +201,35 @@ func convertToText(b *budget, args arguments) Value {
 	b.borrow(maxNumberBytes)
 	var digits [maxNumberBytes]byte
 	return Text(string(appendNumber(digits[:0], args[0].float())))
+}
+
+// formatText replaces each %s in its first argument by the next one, and each %% by %.
+func formatText(b *budget, args []Value) Value {
+	var out strings.Builder
+	for rest, values := args[0].text, args[1:]; rest != ""; {
+		plain, directive, found := strings.Cut(rest, "%")
+		var inserted string
+		switch {
+		case !found:
+		case directive == "":
+			return b.fail(errorf("Bad format string! It ends with %%"))
+		case directive[0] == '%':
+			inserted = "%"
+		case len(values) == 0:
+			return b.fail(errorf("Not enough arguments for format"))
+		case directive[0] != 's':
+			return b.fail(errorf("Unknown format specifier passed: use %%s or %%%%"))
+		case values[0].kind() == null:
+			inserted, values = "(null)", values[1:]
+		default:
+			inserted, values = convertToText(b, arguments{values[0]}).text, values[1:]
+		}
+		if !b.borrow(2 * (len(plain) + len(inserted))) { // a Builder doubles its memory
+			return Value{}
+		}
+		out.WriteString(plain)
+		out.WriteString(inserted)
+		rest = directive[min(1, len(directive)):]
+	}
+	return Text(out.String())
 }

@@ -97,8 +97,9 @@ func calculate(b *budget, op operator, left, right Value) Value {
 //   - Beside a number, the other value is converted to a number. If that fails, the two are unequal, and asking for their order is an error.
 //   - NaN equals every number.
 //   - Beside a string, a list is the empty string.
+//   - Every comparison with a missing value is false.
 func compare(b *budget, op operator, left, right Value) bool {
-	if !b.spend(compareWork(left, right)) {
+	if !b.spend(compareWork(left, right)) || left.kind() == missing || right.kind() == missing {
 		return false
 	}
 	var order int

@@ -24,6 +24,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/search/schema"
 )
 
@@ -52,8 +53,8 @@ type Alias struct{ Name, Index string }
 // Empty is the catalog of a tablet that has never had an index.
 var Empty = build(0, nil, nil)
 
-func define(name string, words []string) *Definition {
-	return &Definition{name, words, sync.OnceValues(func() (*schema.Index, error) { return schema.Parse(name, words) })}
+func define(f format.Number, name string, words []string) *Definition {
+	return &Definition{name, words, sync.OnceValues(func() (*schema.Index, error) { return schema.ParseIn(f, name, words) })}
 }
 
 // Equal reports whether two definitions have the same name and words. o may be nil.
@@ -134,7 +135,7 @@ func Decode(b []byte) (*Catalog, error) {
 		for j := range words {
 			words[j] = string(r.Blob())
 		}
-		indexes[i] = define(name, words)
+		indexes[i] = define(format.Newest, name, words)
 	}
 	aliases := make([]Alias, r.Count(2))
 	for i := range aliases {

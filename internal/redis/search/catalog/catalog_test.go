@@ -9,6 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/quorddb/quord/internal/base/format"
 	_ "github.com/quorddb/quord/internal/base/seed"
 )
 
@@ -96,7 +97,7 @@ func TestBounds(t *testing.T) {
 	}{{MaxIndexes - 1, 1, "1024 indexes"}, {1, MaxBytes - 50, "1048576 bytes"}} {
 		var indexes []*Definition
 		for i := range bound.indexes {
-			indexes = append(indexes, define(fmt.Sprint(i), []string{"SCHEMA", strings.Repeat("f", bound.fieldBytes), "TAG"}))
+			indexes = append(indexes, define(format.Newest, fmt.Sprint(i), []string{"SCHEMA", strings.Repeat("f", bound.fieldBytes), "TAG"}))
 		}
 		full, err := change(build(1, indexes, nil), "FT.CREATE last SCHEMA t TAG")
 		if err != nil {

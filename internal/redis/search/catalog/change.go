@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/search/schema"
 )
 
@@ -37,11 +38,16 @@ const (
 // Change returns the catalog after FT.CREATE, FT.ALTER, FT.DROPINDEX without DD, FT.ALIASADD, FT.ALIASUPDATE or FT.ALIASDEL. name is that of
 // the command in lower case, and words are its arguments. The error is the whole text of the reply.
 func (c *Catalog) Change(name string, words []string) (*Catalog, error) {
+	return c.ChangeIn(format.Newest, name, words)
+}
+
+// ChangeIn is like Change with the grammar of a format.
+func (c *Catalog) ChangeIn(f format.Number, name string, words []string) (*Catalog, error) {
 	next := Catalog{Indexes: slices.Clone(c.Indexes), Aliases: slices.Clone(c.Aliases)}
 	var err error
 	switch {
 	case name == "ft.create" && len(words) > 1:
-		err = next.create(words[0], words[1:])
+		err = next.create(f, words[0], words[1:])
 	case name == "ft.alter" && len(words) > 1:
 		err = next.alter(words[0], words[1:])
 	case name == "ft.dropindex" && (len(words) == 1 || len(words) == 2 && words[1] == ""): // redis-py 5 sends "" in place of DD
@@ -65,8 +71,8 @@ func (c *Catalog) Change(name string, words []string) (*Catalog, error) {
 	return build(c.Version+1, next.Indexes, next.Aliases), nil
 }
 
-// Concerned returns the existing indexes whose definition or aliases a command of Change would change. It needs only the first two words.
-// If the command's index or alias does not exist, it returns the error of Change.
+// Concerned returns the existing indexes whose definition or aliases a command of Change would change, or FT.ALIASLIST would show.
+// It needs only the first two words. If the command's index or alias does not exist, it returns the command's error.
 func (c *Catalog) Concerned(name string, words []string) ([]*Definition, error) {
 	need := func(d *Definition, otherwise error) ([]*Definition, error) {
 		if d == nil {
@@ -79,6 +85,8 @@ func (c *Catalog) Concerned(name string, words []string) ([]*Definition, error) 
 		return need(c.Resolve(words[0]), errUnknown)
 	case name == "ft.dropindex" && len(words) > 0:
 		return need(c.Resolve(words[0]), ErrNothingToDrop)
+	case name == "ft.aliaslist" && len(words) > 0:
+		return need(c.Find(words[0]), refusal(fmt.Sprintf("SEARCH_INDEX_NOT_FOUND Index not found: %.64s", words[0])))
 	case name == "ft.aliasdel" && len(words) > 0:
 		return need(c.aliased(words[0]), errNoAlias)
 	case (name == "ft.aliasadd" || name == "ft.aliasupdate") && len(words) > 1:
@@ -99,14 +107,14 @@ func (c *Catalog) aliased(alias string) *Definition {
 	return c.Resolve(alias)
 }
 
-func (c *Catalog) create(name string, words []string) error {
+func (c *Catalog) create(f format.Number, name string, words []string) error {
 	switch {
 	case c.Resolve(name) != nil:
 		return ErrExists
 	case len(c.Indexes) >= MaxIndexes:
 		return refusal(fmt.Sprintf("ERR a cluster may have %d indexes", MaxIndexes))
 	}
-	d := define(name, words)
+	d := define(f, name, words)
 	c.Indexes = append(c.Indexes, d)
 	_, err := d.Index()
 	return err
@@ -121,7 +129,7 @@ func (c *Catalog) alter(name string, words []string) error {
 	if err != nil {
 		return err
 	}
-	d := define(old.Name, words)
+	d := define(format.Newest, old.Name, words)
 	c.Indexes[slices.Index(c.Indexes, old)] = d
 	_, err = d.Index()
 	return err

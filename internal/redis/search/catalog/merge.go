@@ -1,6 +1,11 @@
 package catalog
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/redis/search/schema"
+)
 
 // Names returns the names of the indexes, in order.
 func (c *Catalog) Names() []string {
@@ -9,6 +14,14 @@ func (c *Catalog) Names() []string {
 		names[i] = d.Name
 	}
 	return names
+}
+
+// Needs returns the first format that has the options of all definitions.
+func (c *Catalog) Needs() (needs format.Number) {
+	for _, d := range c.Indexes {
+		needs = max(needs, schema.Needs(d.Words))
+	}
+	return needs
 }
 
 // AliasesOf returns the aliases of an index, in order.

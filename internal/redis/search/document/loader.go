@@ -125,16 +125,21 @@ func (l *Loader) Value(at shard.Place, f *Field) (shard.Value, error) {
 	if l.index.On == schema.JSON {
 		return l.jsonValue(f)
 	}
-	value, found := l.source.field(f.path)
+	return l.source.fieldValue(f.path, f.numeric), nil
+}
+
+// fieldValue returns a field of the hash. If numeric is set, it converts a number.
+func (s *source) fieldValue(name string, numeric bool) shard.Value {
+	value, found := s.field(name)
 	if !found {
-		return shard.Value{}, nil
+		return shard.Value{}
 	}
-	if f.numeric {
+	if numeric {
 		if n, ok := eval.ParseScore(value); ok {
-			return shard.NumberValue(n), nil
+			return shard.NumberValue(n)
 		}
 	}
-	return shard.TextValue(value), nil
+	return shard.TextValue(value)
 }
 
 func (l *Loader) jsonValue(f *Field) (value shard.Value, err error) {
@@ -152,16 +157,24 @@ func (l *Loader) jsonValue(f *Field) (value shard.Value, err error) {
 }
 
 func (l *Loader) first(f *Field) shard.Value {
-	doc := &l.source.json
-	var v jsondoc.Value
-	f.jsonPath.Each(doc, func(_ []jsondoc.Step, match jsondoc.Value) bool {
+	v := l.source.firstMatch(&f.jsonPath)
+	if f.form == Element && v.Kind() == jsontext.Array {
+		v = l.source.json.Child(v, jsondoc.Step{})
+	}
+	l.hold(v.Size())
+	return l.source.value(v)
+}
+
+func (s *source) firstMatch(path *jsonpath.Path) (v jsondoc.Value) {
+	path.Each(&s.json, func(_ []jsondoc.Step, match jsondoc.Value) bool {
 		v = match
 		return false
 	})
-	if f.form == Element && v.Kind() == jsontext.Array {
-		v = doc.Child(v, jsondoc.Step{})
-	}
-	l.hold(v.Size())
+	return v
+}
+
+// value converts a match, which may be nil, to the form First.
+func (s *source) value(v jsondoc.Value) shard.Value {
 	switch kind := v.Kind(); {
 	case v == nil:
 		return shard.Value{}
@@ -172,11 +185,11 @@ func (l *Loader) first(f *Field) shard.Value {
 	case kind == jsontext.Boolean:
 		return shard.NumberValue(0)
 	case kind.IsNumber():
-		return shard.NumberValue(l.source.number(v))
+		return shard.NumberValue(s.number(v))
 	case kind == jsontext.String:
-		return shard.TextValue(l.source.content(v))
+		return shard.TextValue(s.content(v))
 	}
-	return shard.TextValue(doc.Text(v))
+	return shard.TextValue(s.json.Text(v))
 }
 
 func (l *Loader) matches(f *Field) (_ shard.Value, err error) {

@@ -42,7 +42,7 @@ type Reader struct {
 func NewReader(x *schema.Index) *Reader { return &Reader{index: x} }
 
 // Read returns the document in a place, which is valid until the next call. found is false if there is no key, or one of another type.
-// It does not check the prefixes of the index.
+// It is also false if the FILTER rejects the key, but see shard.Excluded. Read does not check the prefixes of the index.
 func (r *Reader) Read(v eval.Placed, at shard.Place) (d *shard.Document, found bool) {
 	defer func() { r.source = source{} }() // an idle Reader must not keep a snapshot
 	if !r.source.open(v, r.index.On, at) {
@@ -53,6 +53,10 @@ func (r *Reader) Read(v eval.Placed, at shard.Place) (d *shard.Document, found b
 	}
 	stored := &r.source.store.record
 	r.document, r.size = shard.Document{Place: at, ExpireAt: stored.ExpireAt, FieldsExpireAt: stored.PartsExpireAt}, 0
+	r.document.Failure = r.applyRules()
+	if r.document.Failure != "" {
+		return &r.document, r.document.Failure != shard.Excluded || stored.PartsExpireAt != 0
+	}
 	for i := range r.fields {
 		f, values := &r.index.Fields[i], &r.fields[i]
 		clear(values.Texts)

@@ -40,6 +40,7 @@ const (
 	aggregateCommand
 	infoCommand
 	tagsCommand
+	hybridCommand
 )
 
 // Call is a parsed command.
@@ -74,6 +75,8 @@ type Call struct {
 
 	// tagField is the position of the field of FT.TAGVALS.
 	tagField int
+	// hybrid is nil except for FT.HYBRID, which also has a plan. Its query is that of SEARCH.
+	hybrid *hybrid
 }
 
 // refusal is the whole text of an error reply. Where Redis has the same error, it begins with Redis's text, which has no code such as ERR.
@@ -107,6 +110,8 @@ func Parse(x *schema.Index, args [][]byte) (*Call, error) {
 		return c, nil
 	case len(args) == 3 && eval.EqualFold(args[0], "ft.tagvals"):
 		return parseTags(x, string(args[2]))
+	case len(args) > 2 && eval.EqualFold(args[0], "ft.hybrid"):
+		return parseHybrid(x, args[2:])
 	case len(args) > 2 && eval.EqualFold(args[0], "ft.search"):
 		c.command = searchCommand
 	case len(args) > 2 && eval.EqualFold(args[0], "ft.aggregate"):
@@ -136,9 +141,11 @@ func (c *Call) Fields() int {
 	case infoCommand:
 		return len(c.index.Fields)
 	case tagsCommand:
-		return c.tagField + 1
+		return max(c.tagField, c.index.LastFiltered()) + 1
+	case hybridCommand:
+		return max(c.hybrid.searches[textScore].Fields(), c.hybrid.searches[vectorScore].Fields())
 	}
-	last := c.query.LastField()
+	last := max(c.query.LastField(), c.index.LastFiltered())
 	for i := range c.columns {
 		last = max(last, c.columns[i].position)
 	}

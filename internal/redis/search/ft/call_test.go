@@ -22,7 +22,7 @@ func TestRefusals(t *testing.T) {
 		{"FT.SEARCH idx * WITHSCORES EXPLAINSCORE", "EXPLAINSCORE is not supported"},
 		{"FT.SEARCH idx * FORMAT EXPAND", "FORMAT EXPAND is not supported"},
 		{"FT.SEARCH idx word SCORER DISMAX", "SCORER DISMAX is not supported: use BM25STD, TFIDF or TFIDF.DOCNORM"},
-		{"FT.AGGREGATE idx word SCORER BM25 ADDSCORES", "SCORER BM25 is not supported: use BM25STD, TFIDF or TFIDF.DOCNORM"},
+		{"FT.AGGREGATE idx word SCORER HAMMING ADDSCORES", "SCORER HAMMING is not supported: use BM25STD, TFIDF or TFIDF.DOCNORM"},
 		{"FT.TAGVALS idx none", "No such field"},
 		{"FT.TAGVALS idx name", "Not a tag field"},
 		{"FT.SEARCH idx * LIMIT 0", "Bad arguments for LIMIT: Expected an argument, but none provided"},

@@ -10,7 +10,7 @@ import (
 
 // The names that mean the same in every index.
 const (
-	keyName   = "__key"
+	keyName   = document.KeyName
 	scoreName = "__score"
 	rootName  = "$"
 )
@@ -31,6 +31,8 @@ const (
 	fromKey
 	fromScore
 	fromDistance
+	// fromMerge is a score of FT.HYBRID, which only the client's node knows.
+	fromMerge
 )
 
 // column is a value that each row has.
@@ -41,6 +43,7 @@ type column struct {
 	stored   document.Field
 	position int
 	distance string
+	score    hybridScore
 	// sorts is set if the first step of FT.AGGREGATE sorts by the column.
 	sorts bool
 }
@@ -218,6 +221,8 @@ func (p *parser) column(f namedField, form document.Form) column {
 		return column{name: f.name, origin: fromDistance, distance: f.field}
 	case f.field == keyName && !indexed:
 		return column{name: f.name, origin: fromKey}
+	case f.field == scoreName && p.hybrid != nil:
+		return column{name: f.name, origin: fromMerge, score: combinedScore}
 	case p.err != nil:
 		return column{name: f.name}
 	case p.options.Dialect < allMatchesDialect:

@@ -1,5 +1,5 @@
-// Package ft implements FT.SEARCH, FT.AGGREGATE, FT.INFO and FT.TAGVALS: their options, the part of the result that the leader of each
-// tablet contributes, the merge of the parts at the client's node, and the replies.
+// Package ft implements FT.SEARCH, FT.AGGREGATE, FT.HYBRID, FT.INFO and FT.TAGVALS: their options, the part of the result that the leader
+// of each tablet contributes, the merge of the parts at the client's node, and the replies.
 //
 //	client's node                      each leader
 //	Parse                              Parse
@@ -20,13 +20,14 @@
 //
 // # Formats
 //
-// The nodes of one search may have different versions. All four formats begin with a byte that holds formatNumber. Numbers are uvarints,
+// The nodes of one search may have different versions. All five formats begin with a byte that holds formatNumber. Numbers are uvarints,
 // and a blob has its length before it.
 //
 //	counts  documents, the sum of their lengths, the number of terms; for each in the order of the names: name (blob), documents
 //	info    documents, failures, the lowest key of a failure (blob), its reason (blob), bytes in all, of words, of vectors
 //	tags    the name of the field (blob); then its tags (blobs) up to the end, in any order
 //	rows    matches, the number of columns, the name of each (blob); then rows up to the end, in any order
+//	hybrid  the rows of SEARCH (blob), the rows of VSIM (blob)
 //
 //	row     key (blob), the length of the rest (4 bytes, big endian), distance of KNN (value), sort value (value), score (value),
 //	        a value for each column; then up to the end further fields of a hash: name (blob), content (blob)

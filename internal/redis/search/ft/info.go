@@ -60,7 +60,7 @@ func (e *evaluation) walk() (f figures) {
 		places, next, more = e.findDocuments(next)
 		for _, at := range places {
 			switch d, found := reader.Read(e, at); {
-			case !found:
+			case !found || d.Failure == shard.Excluded:
 			case d.Failure != "":
 				f.addFailures(1, []byte(at.Key), []byte(d.Failure))
 			default:

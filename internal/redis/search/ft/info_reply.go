@@ -130,6 +130,15 @@ func appendDefinition(out []byte, x *schema.Index) []byte {
 	m.add("prefixes", appendList(nil, x.Prefixes))
 	m.double("default_score", x.Score)
 	m.text("default_language", x.Language)
+	if x.Filter != nil {
+		m.text("filter", x.Filter.Source)
+	}
+	if x.LanguageField != nil {
+		m.text("language_field", x.LanguageField.Path)
+	}
+	if x.ScoreField != nil {
+		m.text("score_field", x.ScoreField.Path)
+	}
 	return m.append(out)
 }
 

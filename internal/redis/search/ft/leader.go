@@ -35,6 +35,8 @@ func (c *Call) Part(v eval.Placed, s *shard.View, counts []byte, content Window,
 			part = e.info(s).append(nil)
 		case tagsCommand:
 			part, needs = e.tags(e.searches(s), room)
+		case hybridCommand:
+			part, needs = e.hybridRows(e.searches(s), counts, room)
 		default:
 			part, needs = e.rows(e.searches(s), counts, content, room)
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/search/aggregate"
+	"github.com/quorddb/quord/internal/redis/search/document"
 	"github.com/quorddb/quord/internal/redis/search/shard"
 )
 
@@ -24,6 +25,8 @@ func (c *Call) Merge(parts [][]byte, room int) (*Result, error) {
 		return c.mergeInfo(parts)
 	case tagsCommand:
 		return c.mergeTags(parts, room)
+	case hybridCommand:
+		return c.mergeHybrid(parts, room)
 	}
 	rows, total, err := c.candidates(parts, room)
 	switch {
@@ -32,7 +35,7 @@ func (c *Call) Merge(parts [][]byte, room int) (*Result, error) {
 	case c.command == searchCommand:
 		return c.page(rows, total, room)
 	}
-	return c.runSteps(rows, total, room)
+	return c.runSteps(rows, total, room, nil)
 }
 
 // candidates is like collect. For KNN it returns only the nearest rows, in the order of their distances.
@@ -113,23 +116,30 @@ func (c *Call) takenNames() map[string]int {
 	return taken
 }
 
-// runSteps passes the rows through the steps of FT.AGGREGATE.
-func (c *Call) runSteps(rows []row, total, room int) (*Result, error) {
+// runSteps passes the rows through the steps of FT.AGGREGATE. Only FT.HYBRID needs scoreOf.
+func (c *Call) runSteps(rows []row, total, room int, scoreOf func(row int, score hybridScore) aggregate.Value) (*Result, error) {
 	names, positions, err := c.inputColumns(rows)
 	if err != nil {
 		return nil, err
 	}
 	values := make([]aggregate.Value, len(names))
-	setValue := func(column int, v shard.Value) { values[column] = aggregateValue(v) }
+	current := 0
+	setValue := func(i int, v shard.Value) {
+		if c.columns[i].origin == fromMerge {
+			values[i] = scoreOf(current, c.columns[i].score)
+		} else {
+			values[i] = document.Operand(v)
+		}
+	}
 	setField := func(name, content []byte) {
 		if i := positions[string(name)]; i >= len(c.columns) {
 			values[i] = aggregate.Text(string(content))
 		}
 	}
 	table, err := c.plan.Run(names, func(yield func([]aggregate.Value) bool) {
-		for _, r := range rows {
+		for current = range rows {
 			clear(values)
-			if r.each(len(c.columns), setValue, setField); !yield(values) {
+			if rows[current].each(len(c.columns), setValue, setField); !yield(values) {
 				return
 			}
 		}
@@ -168,16 +178,4 @@ func (c *Call) inputColumns(rows []row) (names []string, positions map[string]in
 		positions[name], names = len(names), append(names, name)
 	}
 	return names, positions, nil
-}
-
-func aggregateValue(v shard.Value) aggregate.Value {
-	switch v.Kind {
-	case shard.Null:
-		return aggregate.Null()
-	case shard.Number:
-		return aggregate.Number(v.Number)
-	case shard.Text:
-		return aggregate.Text(string(v.Text))
-	}
-	return aggregate.Value{}
 }

@@ -55,7 +55,7 @@ func TestRepliesDependNeitherOnTabletsNorOnPages(t *testing.T) {
 			query, sortable := drawQuery()
 			by, direction := oneOf(sortable, sortable, "kind", "text"), oneOf("ASC", "DESC")
 			command := "FT.SEARCH idx " + query + oneOf("", " SORTBY "+by+" "+direction) + oneOf("", " WITHSCORES") + oneOf("", " RETURN 2 n d")
-			command += oneOf("", " SCORER TFIDF", " SCORER TFIDF.DOCNORM")
+			command += oneOf("", " SCORER TFIDF", " SCORER TFIDF.DOCNORM", " SCORER BM25")
 			unlimited := command
 			if round%2 == 0 {
 				steps := oneOf("", "SORTBY 3 @"+by+" "+direction+" @n", "ADDSCORES SORTBY 2 @__score DESC", "GROUPBY 1 @kind REDUCE TOLIST 1 @__key")
@@ -98,7 +98,7 @@ func FuzzParse(f *testing.F) {
 		clusters = append(clusters, newCluster(f, tablets, modelDefinition, hashes...), newCluster(f, tablets, jsonDefinition, jsonDocuments...))
 	}
 	f.Fuzz(func(t *testing.T, options string) {
-		for _, name := range []string{"FT.SEARCH", "FT.AGGREGATE"} {
+		for _, name := range []string{"FT.SEARCH", "FT.AGGREGATE", "FT.HYBRID"} {
 			var replies []string
 			for _, c := range clusters {
 				c.t = t
@@ -115,7 +115,7 @@ func FuzzParse(f *testing.F) {
 // mergedCommands have all kinds of parts.
 var mergedCommands = []string{
 	"FT.SEARCH idx * WITHSCORES WITHSORTKEYS", "FT.SEARCH idx '*=>[KNN 3 @v $v]' SORTBY n RETURN 1 kind" + atOrigin,
-	"FT.AGGREGATE idx * LOAD * SORTBY 1 @n", "FT.INFO idx", "FT.TAGVALS idx kind",
+	"FT.AGGREGATE idx * LOAD * SORTBY 1 @n", "FT.INFO idx", "FT.TAGVALS idx kind", "FT.HYBRID idx SEARCH * VSIM @v <0,0>",
 }
 
 // A damaged part, or one of another version, would end the client's node or give the client a malformed reply.

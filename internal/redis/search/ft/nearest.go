@@ -27,6 +27,9 @@ func (c *Call) sortedByNearest() bool {
 
 // Pooled reports whether the leaders should use pools. Those would shift the rows of a Window, unless the nearest come first.
 func (c *Call) Pooled() bool {
+	if c.hybrid != nil {
+		return c.hybrid.searches[vectorScore].Pooled()
+	}
 	return c.query != nil && c.query.Nearest != nil && c.nearestRows() <= maxPooled && (!c.Paged() || c.sortedByNearest())
 }
 
@@ -41,6 +44,9 @@ func (c *Call) With(share *scan.Share) *Call {
 func (c *Call) Suffice(parts [][]byte, limit float64, room int) (bool, error) {
 	if math.IsInf(limit, 1) {
 		return true, nil
+	}
+	if c.hybrid != nil {
+		return c.hybrid.searches[vectorScore].Suffice(partsOf(vectorScore, parts), limit, room)
 	}
 	rows, _, err := c.collect(parts, room)
 	within := 0

@@ -19,7 +19,9 @@ var unsupported = []string{
 }
 
 // scorers has the scorers by their names, and the default one under "".
-var scorers = map[string]shard.Scorer{"": shard.BM25, "BM25STD": shard.BM25, "TFIDF": shard.TFIDF, "TFIDF.DOCNORM": shard.TFIDFByLength}
+var scorers = map[string]shard.Scorer{
+	"": shard.BM25, "BM25STD": shard.BM25, "BM25": shard.OldBM25, "TFIDF": shard.TFIDF, "TFIDF.DOCNORM": shard.TFIDFByLength,
+}
 
 // parser reads the options of FT.SEARCH or FT.AGGREGATE, which may come in any order. Then it completes the Call.
 type parser struct {
@@ -79,19 +81,24 @@ func (p *parser) parse(text string) (err error) {
 	} else {
 		usesScores = p.completeAggregate()
 	}
+	p.chooseScorer(usesScores)
+	return p.err
+}
+
+func (p *parser) chooseScorer(usesScores bool) {
 	p.scored = usesScores && p.rows > 0 && shard.ScoringOf(p.index, p.query) != shard.Zero
 	var known bool
 	if p.scorer, known = scorers[strings.ToUpper(p.scorerName)]; !known && p.scored { // any scorer passes if it has no effect
 		p.fail("SCORER %.64s is not supported: use BM25STD, TFIDF or TFIDF.DOCNORM", p.scorerName)
 	}
-	return p.err
 }
 
 func (p *parser) refuseOption(word []byte) {
 	if slices.ContainsFunc(unsupported, func(option string) bool { return eval.EqualFold(word, option) }) {
 		p.fail("%s is not supported", strings.ToUpper(string(word)))
 	}
-	p.fail("Unknown argument `%.64s` for %s", word, [...]string{searchCommand: "FT.SEARCH", aggregateCommand: "FT.AGGREGATE"}[p.command])
+	names := [...]string{searchCommand: "FT.SEARCH", aggregateCommand: "FT.AGGREGATE", hybridCommand: "FT.HYBRID"}
+	p.fail("Unknown argument `%.64s` for %s", word, names[p.command])
 }
 
 // commonOption reads an option that both commands have, and reports whether there was one.

@@ -3,9 +3,11 @@ package ft
 import (
 	"math"
 	"strconv"
+	"time"
 
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/redis/search/aggregate"
+	"github.com/quorddb/quord/internal/redis/search/document"
 	"github.com/quorddb/quord/internal/redis/search/shard"
 )
 
@@ -17,17 +19,29 @@ const (
 
 // Result is the result of a command. One of hits, table, info and tags is set.
 type Result struct {
+	// Took is the time of the search, which the caller sets. The reply to FT.HYBRID shows it.
+	Took time.Duration
+
 	hits  *hits
 	table *aggregate.Table
 	info  *description
 	tags  []byte // the whole reply
 	bytes int
 	// next is the first row of the table that AppendNext has not appended.
-	next int
+	next     int
+	isHybrid bool
 }
 
 // Bytes returns a bound for the memory of the result.
 func (r *Result) Bytes() int { return r.bytes }
+
+// Keys returns the keys in a result of FT.SEARCH.
+func (r *Result) Keys() (keys [][]byte) {
+	for _, row := range r.hits.page {
+		keys = append(keys, row.key)
+	}
+	return keys
+}
 
 // Append appends the whole reply. It is encoded in RESP3, and resp3 tells whether it has the structure of that protocol or of RESP2.
 func (r *Result) Append(out []byte, resp3 bool) []byte {
@@ -36,6 +50,8 @@ func (r *Result) Append(out []byte, resp3 bool) []byte {
 		return r.info.appendReply(out, resp3)
 	case r.tags != nil:
 		return append(out, r.tags...)
+	case r.isHybrid:
+		return r.appendHybrid(out)
 	case r.hits != nil:
 		return r.hits.appendReply(out, resp3)
 	}
@@ -148,7 +164,7 @@ func (h *hits) appendRow(out []byte, r row, label func(out []byte, name string) 
 		if out = resp.AppendBulk(out, name); v.Kind == shard.Text {
 			out = resp.AppendBulk(resp.Grow(out, len(v.Text)), v.Text)
 		} else {
-			out = aggregateValue(v).AppendReply(out)
+			out = document.Operand(v).AppendReply(out)
 		}
 	})
 	return out

@@ -138,6 +138,8 @@ func (s *selection) value(c *column, document uint32) shard.Value {
 		return shard.NumberValue(s.matches.ScoreOf(document))
 	case fromShard:
 		return s.search.Value(c.position, document)
+	case fromMerge:
+		return shard.Value{}
 	case fromKey:
 		return shard.TextValue(s.search.Key(document))
 	case fromDistance:

@@ -71,16 +71,18 @@ func (c *Command) Parse() (*Call, error) {
 // CallBytes estimates the memory of a command's Call, without parsing it. Each node of a query follows a space or a sign.
 func CallBytes(args [][]byte) (size int) {
 	const nodeBytes, perByte = 256, 4
-	for _, arg := range args {
+	for i, arg := range args {
 		size += perByte * len(arg)
-	}
-	nodes := 0
-	if len(args) > 2 {
-		for _, c := range args[2][:min(len(args[2]), query.MaxLength)] {
+		if !isQuery(args, i) {
+			continue
+		}
+		nodes := 0
+		for _, c := range arg[:min(len(arg), query.MaxLength)] {
 			if c < 0x80 && c-'0' >= 10 && (c|0x20)-'a' >= 26 {
 				nodes++
 			}
 		}
+		size += nodeBytes * min(nodes, query.MaxNodes)
 	}
-	return size + nodeBytes*min(nodes, query.MaxNodes)
+	return size
 }

@@ -2,6 +2,7 @@ package ft
 
 import (
 	"math"
+	"slices"
 	"strconv"
 
 	"github.com/quorddb/quord/internal/redis/eval"
@@ -34,6 +35,11 @@ func (w *words) accept(keyword string) bool {
 	return found
 }
 
+// nextIs reports whether the next word is one of some keywords, and does not read it.
+func (w *words) nextIs(keywords ...string) bool {
+	return w.more() && slices.ContainsFunc(keywords, func(keyword string) bool { return eval.EqualFold(w.rest[0], keyword) })
+}
+
 // next reads the value of an option.
 func (w *words) next(option string) string {
 	if !w.more() {
@@ -62,6 +68,22 @@ func (w *words) integer(option string, lowest int) int {
 		return lowest
 	}
 	return int(min(n, math.MaxInt32))
+}
+
+// maxNumber is the highest result of number.
+const maxNumber = math.MaxFloat64
+
+// number reads a finite value of at least lowest.
+func (w *words) number(option string, lowest float64) float64 {
+	word := w.next(option)
+	n, ok := eval.ParseScore([]byte(word))
+	switch {
+	case !ok || math.Abs(n) > maxNumber:
+		w.fail("Bad arguments for %s: expected a finite number, got `%.64s`", option, word)
+	case n < lowest:
+		w.fail("Bad arguments for %s: expected at least %g, got `%.64s`", option, lowest, word)
+	}
+	return n
 }
 
 // counted reads a number, and returns so many words after it.

@@ -13,6 +13,29 @@ import (
 // badVector begins the errors for the values in a clause on vectors.
 const badVector = "Error parsing vector similarity query"
 
+const badSize = badVector + ": query vector blob size (%d) does not match index's expected size (%d)"
+
+func isNotFinite(f float64) bool { return math.IsNaN(f) || math.IsInf(f, 0) }
+
+// AddNearest gives a query the KNN clause for the VSIM of FT.HYBRID. Its distance has the empty name. The text of an error is the whole
+// error reply.
+func (q *Query) AddNearest(field, blob string, k int) error {
+	position, known := q.index.Field(field)
+	f := &q.index.Fields[position]
+	switch {
+	case !known || f.Type != schema.Vector:
+		return refuse("Expected a VECTOR field in VSIM, got `%.64s`", field)
+	case len(blob) != f.Vector.Size():
+		return refuse(badSize, len(blob), f.Vector.Size())
+	}
+	vector := f.Vector.Type.Decode(nil, []byte(blob))
+	if i := slices.IndexFunc(vector, isNotFinite); i >= 0 {
+		return refuse("%s: element %d of the vector is not finite", badVector, i)
+	}
+	q.Nearest = &Nearest{K: k, Field: position, Vector: vector}
+	return nil
+}
+
 // nearest reads =>[KNN ...] and its attributes.
 func (p *parser) nearest() *Nearest {
 	p.advance()
@@ -94,14 +117,13 @@ func (p *parser) vector(s *scope) []float64 {
 	t := p.expect(paramToken, "a parameter that holds the vector")
 	blob, v := p.param(t), &s.field.Vector
 	if len(blob) != v.Size() {
-		const sizes = "%s: query vector blob size (%d) does not match index's expected size (%d)"
-		p.fail(fmt.Sprintf(sizes, badVector, len(blob), v.Size()), t, "the field has %d numbers of the type %s", v.Dimensions, v.Type)
+		p.fail(fmt.Sprintf(badSize, len(blob), v.Size()), t, "the field has %d numbers of the type %s", v.Dimensions, v.Type)
 	}
 	if !p.lengthen(t, 8*v.Dimensions) {
 		return nil
 	}
 	vector := v.Type.Decode(nil, []byte(blob))
-	if i := slices.IndexFunc(vector, func(f float64) bool { return math.IsNaN(f) || math.IsInf(f, 0) }); i >= 0 {
+	if i := slices.IndexFunc(vector, isNotFinite); i >= 0 {
 		p.fail(badVector, t, "element %d of the vector is not finite", i)
 	}
 	return vector

@@ -41,13 +41,17 @@ func (r *reader) pathAndName(f *Field, on Source) {
 	case strings.IndexByte(f.Name, 0) >= 0:
 		r.fail("Field name cannot contain null bytes")
 	case on == JSON:
-		// Compiling reads no Unicode table, since regular expressions are compiled only when they are matched.
-		path, err := jsonpath.Compile([]byte(f.Path), &jsontext.Meter{Left: jsontext.MaxWork / MaxFields})
-		if err != nil {
-			r.fail("Invalid JSONPath '%.64s' in attribute '%.64s': %v", f.Path, f.Name, err)
-		}
-		f.JSONPath = SearchPath(f.Path, path, &jsontext.Meter{Left: jsontext.MaxWork / MaxFields})
+		r.compilePath(f)
 	}
+}
+
+func (r *reader) compilePath(f *Field) {
+	// Compiling reads no Unicode table, since regular expressions are compiled only when they are matched.
+	path, err := jsonpath.Compile([]byte(f.Path), &jsontext.Meter{Left: jsontext.MaxWork / MaxFields})
+	if err != nil {
+		r.fail("Invalid JSONPath '%.64s' in attribute '%.64s': %v", f.Path, f.Name, err)
+	}
+	f.JSONPath = SearchPath(f.Path, path, &jsontext.Meter{Left: jsontext.MaxWork / MaxFields})
 }
 
 // SearchPath returns the meaning that a compiled path has in search. As in Redis, $name means $.name there, while the JSON commands take it

@@ -3,14 +3,20 @@ package schema
 import (
 	"slices"
 	"strings"
+
+	"github.com/quorddb/quord/internal/base/format"
 )
 
 // Parse returns the index that the words of FT.CREATE after the name define. The text of an error is the whole error reply.
-func Parse(name string, words []string) (*Index, error) {
-	r := reader{words: words}
+func Parse(name string, words []string) (*Index, error) { return ParseIn(format.Newest, name, words) }
+
+// ParseIn is like Parse with the grammar of a format.
+func ParseIn(f format.Number, name string, words []string) (*Index, error) {
+	r := reader{words: words, refusesRules: !f.Has(format.Search6)}
 	x := &Index{Name: name, Score: 1, Language: "english", positions: map[string]int{}}
 	r.checkSizes(name)
 	r.indexOptions(x)
+	r.compileRules(x)
 	r.fields(x)
 	if r.err != nil {
 		return nil, r.err
@@ -100,7 +106,9 @@ func (r *reader) indexOptions(x *Index) {
 			x.NoHighlights = true
 		case "MAXTEXTFIELDS":
 			x.MaxTextFields = true
-		case "FILTER", "TEMPORARY", "SKIPINITIALSCAN", "PAYLOAD_FIELD", "SCORE_FIELD", "LANGUAGE_FIELD", "NOOFFSETS", "NOFIELDS", "NOFREQS":
+		case "FILTER", "SCORE_FIELD", "LANGUAGE_FIELD":
+			r.rule(x, option)
+		case "TEMPORARY", "SKIPINITIALSCAN", "PAYLOAD_FIELD", "NOOFFSETS", "NOFIELDS", "NOFREQS":
 			r.unsupported(option)
 		default:
 			r.fail("Unknown argument `%.64s`", word)

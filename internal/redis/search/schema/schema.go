@@ -1,6 +1,7 @@
 // Package schema holds the definition of one search index, and parses it from the words of FT.CREATE and FT.ALTER.
 //
-//	[ON HASH|JSON] [PREFIX n prefix...] [SCORE s] [LANGUAGE l] [STOPWORDS n word...] [NOHL] [MAXTEXTFIELDS] SCHEMA field...
+//	[ON HASH|JSON] [PREFIX n prefix...] [SCORE s] [LANGUAGE l] [STOPWORDS n word...] [NOHL] [MAXTEXTFIELDS]
+//	[FILTER expression] [SCORE_FIELD path] [LANGUAGE_FIELD path] SCHEMA field...
 //
 //	field    path [AS name] type option...
 //	TEXT     WEIGHT w, NOSTEM, INDEXEMPTY, WITHSUFFIXTRIE, and those of NUMERIC
@@ -18,7 +19,10 @@
 // The package is pure. An Index is never modified after Parse, so goroutines may share it.
 package schema
 
-import "github.com/quorddb/quord/internal/redis/jsonpath"
+import (
+	"github.com/quorddb/quord/internal/redis/jsonpath"
+	"github.com/quorddb/quord/internal/redis/search/aggregate"
+)
 
 // The bounds of a definition. They are part of the format.
 const (
@@ -32,6 +36,8 @@ const (
 	MaxSize = 256 << 10
 	// MaxWeight is the highest WEIGHT of a field. It keeps scores finite.
 	MaxWeight = 1_000_000_000
+	// MaxScore is the highest absolute value in a SCORE_FIELD, for the same reason.
+	MaxScore = 1e38
 )
 
 // Source is the type of the keys that an index holds.
@@ -71,10 +77,14 @@ type Index struct {
 	On   Source
 	// Prefixes is never empty. The prefix "" holds all keys.
 	Prefixes []string
-	// Score is the score of every document, from 0 to 1.
+	// Score is the score of a document without one of its own, from 0 to 1.
 	Score float64
 	// Language is a result of the function Language.
 	Language string
+	// Filter, unless it is nil, leaves out the keys for which it does not hold.
+	Filter *aggregate.Condition
+	// ScoreField and LanguageField, unless they are nil, have the paths of a document's own score and language.
+	ScoreField, LanguageField *Field
 	// StopWords are the words as the client has written them. nil stands for the default ones, and an empty slice for none.
 	StopWords []string
 	// NoHighlights (NOHL) and MaxTextFields have no effect. FT.INFO reports them.
@@ -135,12 +145,25 @@ func (x *Index) Field(name string) (position int, ok bool) {
 	return position, ok
 }
 
+// LastFiltered returns the highest position of a field that the Filter reads, or 0.
+func (x *Index) LastFiltered() (last int) {
+	if x.Filter != nil {
+		for _, name := range x.Filter.Properties() {
+			last = max(last, x.positions[name])
+		}
+	}
+	return last
+}
+
 // languages lists the languages for which package text has a stemmer. The list is kept here, because a new stemmer must not make replicas
 // of an older format accept a new language.
 var languages = []string{
 	"arabic", "danish", "dutch", "english", "finnish", "french", "german", "hungarian", "irish", "italian", "norwegian", "portuguese",
 	"romanian", "russian", "spanish", "swedish", "tamil", "turkish",
 }
+
+// Languages returns the results of Language. They must not be modified.
+func Languages() []string { return languages }
 
 // Language returns the name of a language in lower case. ok is false if the language has no stemmer.
 func Language(name string) (language string, ok bool) {

@@ -177,12 +177,14 @@ func TestRefusedDefinitions(t *testing.T) {
 		flat + "2 DIM 0":                      "Bad arguments for vector similarity FLAT index `DIM`: `0` is no integer from 1 to 32768",
 		flat + "2 DIM 32769":                  "Bad arguments for vector similarity FLAT index `DIM`: `32769` is no integer",
 		flat + "2 TYPE INT32":                 "Bad arguments for vector similarity FLAT index `TYPE`: `INT32` is none of FLOAT32,",
+		"FILTER @a> SCHEMA t TAG":             "Invalid expression in FILTER: Syntax error at offset 3",
+		"FILTER $p SCHEMA t TAG":              "Invalid expression in FILTER: No such parameter `p`",
+		"SCORE_FIELD $[ ON JSON SCHEMA t TAG": "Invalid JSONPath '$[' in attribute 'SCORE_FIELD'",
 		flat + "2 M 16":                       "Bad arguments for algorithm FLAT: M",
 		"SCHEMA " + strings.Repeat("n", 1025): "ERR a word in the definition of an index may have at most 1024 bytes: `nnn",
 		strings.Repeat("NOHL ", MaxSize/5+1):  "ERR the definition of an index may have at most 262144 bytes",
 	}
-	for _, option := range strings.Fields(
-		"FILTER TEMPORARY SKIPINITIALSCAN PAYLOAD_FIELD SCORE_FIELD LANGUAGE_FIELD NOOFFSETS NOFIELDS NOFREQS") {
+	for _, option := range strings.Fields("TEMPORARY SKIPINITIALSCAN PAYLOAD_FIELD NOOFFSETS NOFIELDS NOFREQS") {
 		cases[strings.ToLower(option)+" 1 SCHEMA t TEXT"] = "ERR " + option + " is not supported"
 	}
 	for definition, want := range cases {
@@ -273,6 +275,7 @@ func TestNoUnicodeTablesAreRead(t *testing.T) {
 // No definition may crash the replicas, or give an index that breaks what the other packages rely on.
 func FuzzParse(f *testing.F) {
 	f.Add("ON JSON PREFIX 1 a: STOPWORDS 1 x SCHEMA $.t AS t TEXT WEIGHT 2 SORTABLE $.g[*] AS g TAG SEPARATOR ;")
+	f.Add("FILTER year(@n)>2000 SCORE_FIELD $.s LANGUAGE_FIELD $.l ON JSON SCHEMA $.n AS n NUMERIC")
 	f.Add("LANGUAGE dutch SCORE 0.5 SCHEMA v VECTOR HNSW 8 TYPE FLOAT16 DIM 2 DISTANCE_METRIC L2 EPSILON 1 n NUMERIC NOINDEX")
 	f.Fuzz(func(t *testing.T, definition string) {
 		words := strings.Split(definition, " ")

@@ -16,6 +16,9 @@ func (r refusal) Error() string { return string(r) }
 type reader struct {
 	words []string
 	err   error
+	// hasRules is set by FILTER, SCORE_FIELD and LANGUAGE_FIELD. refusesRules is set in the formats that lack them.
+	hasRules, refusesRules bool
+	filter                 *string
 }
 
 // fail notes an error. The verb %q must not be used, since it reads Unicode tables.

@@ -33,7 +33,7 @@ func (s *Shard) Compact(keep func(slot uint16) bool) *Shard {
 	next, numbers := New(s.index), make(renumbering, s.places.len())
 	for old := range s.present {
 		if place := s.places.at(old); keep(slotOf(place)) {
-			next.add(&entry{place, s.fingerprints[old], s.sizes[old], s.lengths[old], s.peaks[old], s.expiries.of(old), s.reason(old)})
+			next.add(&entry{place, s.fingerprints[old], s.sizes[old], s.lengths[old], s.peaks[old], s.expiries.of(old), s.reason(old), s.traitsOf(old)})
 			numbers[old] = uint32(next.places.len())
 			if document := numbers[old] - 1; s.doubted.has(old) {
 				next.doubted = next.doubted.covering(document)
@@ -45,11 +45,11 @@ func (s *Shard) Compact(keep func(slot uint16) bool) *Shard {
 		return next
 	}
 	next.prepare()
-	numbers.copyWords(next.words, s.words)
+	numbers.copyWords(next.words, s.words, &next.documents)
 	for i := range s.fields {
 		from, to := &s.fields[i], &next.fields[i]
 		to.values, to.missing = numbers.column(&from.values), numbers.column(&from.missing)
-		numbers.copyWords(to.tags, from.tags)
+		numbers.copyWords(to.tags, from.tags, &next.documents)
 		if from.vectors != nil {
 			to.vectors = from.vectors.Compact(numbers.of)
 		}
@@ -75,7 +75,7 @@ func (r renumbering) column(from *column) (to column) {
 }
 
 // copyWords adds the occurrences in the kept documents to an empty dictionary. from may be nil.
-func (r renumbering) copyWords(to, from *dictionary) {
+func (r renumbering) copyWords(to, from *dictionary, next *documents) {
 	source := from.lexicon(len(r))
 	var buffer [batchSize]occurrence
 	var room [onlyBytes]byte
@@ -91,6 +91,7 @@ func (r renumbering) copyWords(to, from *dictionary) {
 				if !added {
 					number, added = to.number(source.words.at(word)), true
 				}
+				to.stem(number, next.traitsOf(document).language)
 				to.note(number, occurrence{o.spot, document})
 			}
 		}

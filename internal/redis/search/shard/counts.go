@@ -75,7 +75,7 @@ const (
 	Zero Scoring = iota
 	// Incidental applies to * and to tags that every match must have. Their scores show little more than which documents are short.
 	Incidental
-	// Relevant applies to words, and to tags that a match may lack.
+	// Relevant applies to words, and to tags that a match may lack. With a SCORE_FIELD it takes the place of Incidental.
 	Relevant
 )
 
@@ -84,7 +84,11 @@ func ScoringOf(x *schema.Index, q *query.Query) Scoring {
 	if q.Nearest != nil && q.Filter.Kind == query.All { // as in Redis
 		return Zero
 	}
-	return scoringOf(x, q.Filter)
+	scoring := scoringOf(x, q.Filter)
+	if scoring == Incidental && x.ScoreField != nil {
+		return Relevant
+	}
+	return scoring
 }
 
 func scoringOf(x *schema.Index, n *query.Node) (scoring Scoring) {

@@ -3,8 +3,6 @@ package shard
 import (
 	"sync"
 	"unsafe"
-
-	"github.com/quorddb/quord/internal/redis/search/text"
 )
 
 // dictionary holds the words of all TEXT fields, or the tags of one field, with their occurrences.
@@ -12,17 +10,17 @@ import (
 // Only the shard's writer changes it, and reads it without the lock. It does all that allocates before it takes the lock.
 type dictionary struct {
 	hasSpots  bool
-	stemmer   *text.Stemmer // nil if no word needs a stem
+	stemmers  []stemmer // by language; nil if no word needs a stem
 	listBytes int64
 
 	mu    sync.RWMutex
 	words vocabulary
 	heads []head // by word
 	lists []list
-	// The words that differ from their stem form a chain for each stem. The links are words plus 1, and 0 ends a chain.
-	stems   vocabulary
-	newest  []uint32 // by stem
-	earlier []uint32 // by word
+	// The words that differ from their stem form a chain for each stem.
+	stems  vocabulary
+	newest []uint32 // by stem: the number of the first link plus 1
+	links  []stemLink
 }
 
 // vocabulary gives different texts consecutive numbers.
@@ -60,28 +58,7 @@ func (d *dictionary) number(word []byte) uint32 {
 	d.mu.Lock()
 	d.heads = heads
 	d.mu.Unlock()
-	if d.stemmer != nil {
-		d.addToStem(number, string(word))
-	}
 	return number
-}
-
-// addToStem puts a new word at the beginning of the chain of its stem.
-func (d *dictionary) addToStem(number uint32, word string) {
-	newest, earlier := d.newest, append(d.earlier, 0)
-	stem := d.stemmer.DocumentStem(word)
-	var chain uint32
-	if stem != word {
-		var added bool
-		if chain, added = d.intern(&d.stems, []byte(stem)); added {
-			newest = append(newest, 0)
-		}
-	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.newest, d.earlier = newest, earlier; stem != word {
-		earlier[number], newest[chain] = newest[chain], number+1
-	}
 }
 
 // note adds an occurrence of a word, which must follow all earlier ones. A tag counts once in a document.
@@ -127,7 +104,7 @@ func (d *dictionary) bytes() int64 {
 		return 0
 	}
 	return int64(unsafe.Sizeof(*d)) + d.listBytes + d.words.bytes() + bytesOf(d.words.table) + bytesOf(d.heads) + bytesOf(d.lists) +
-		d.stems.bytes() + bytesOf(d.stems.table) + bytesOf(d.newest) + bytesOf(d.earlier)
+		d.stemBytes()
 }
 
 // lexicon is a dictionary at one moment. It hides the words and the documents that were added later.
@@ -155,23 +132,6 @@ func (l *lexicon) find(word string) []uint32 {
 		return []uint32{number}
 	}
 	return nil
-}
-
-// withStem returns the words that have a stem and differ from it.
-func (l *lexicon) withStem(stem string) (words []uint32) {
-	d := l.dictionary
-	d.mu.RLock()
-	defer d.mu.RUnlock()
-	chain, found := d.stems.find([]byte(stem))
-	if !found || int(chain) >= len(d.newest) {
-		return nil
-	}
-	for link := d.newest[chain]; link != 0; link = d.earlier[link-1] {
-		if int(link-1) < l.words.len() {
-			words = append(words, link-1)
-		}
-	}
-	return words
 }
 
 // open returns a cursor for the occurrences of a word. The cursor may use the capacity of room.

@@ -7,6 +7,7 @@
 // Compact copies the live ones into a new shard. A new expiry makes no new version (expiry.go).
 //
 //   - All TEXT fields share one dictionary, and each TAG field has its own. A word has a list of its occurrences (dictionary.go).
+//     It has a stem for each language of the documents in which it occurs (stems.go).
 //   - Numbers, GEO points and sort values are columns with a row for each value, which filters scan (column.go).
 //   - Vectors are held as short codes, in sets of package scan. A search has its Host read the few full vectors that it needs.
 //

@@ -29,6 +29,10 @@ func slotOf(place []byte) uint16 { return binary.BigEndian.Uint16(place[len(plac
 
 func placeOf(place []byte) Place { return Place{string(keyOf(place)), slotOf(place)} }
 
+// Excluded is the Failure of a hash that the index's FILTER rejects, and that has a field with an expiry. It is not counted. The shard keeps
+// it because it may pass once that field has expired.
+const Excluded = "excluded"
+
 // Document holds the indexed values of one key.
 type Document struct {
 	Place
@@ -36,6 +40,9 @@ type Document struct {
 	ExpireAt, FieldsExpireAt int64
 	// Failure, unless it is empty, says why the document cannot be indexed. Then it is counted, and matches no query.
 	Failure string
+	// Score counts only if the index has a ScoreField, and Language only if it has a LanguageField.
+	Score    float64
+	Language string
 	// Fields has an element for each field of the index, unless there is a Failure.
 	Fields []Values
 }
@@ -68,6 +75,8 @@ func (d *Document) fingerprint() xxh3.Uint128 {
 		pending = binary.LittleEndian.AppendUint64(pending, n)
 	}
 	number(xxh3.HashString(d.Failure))
+	number(math.Float64bits(d.Score))
+	number(xxh3.HashString(d.Language))
 	for i := range d.Fields {
 		v := &d.Fields[i]
 		if !v.Present {

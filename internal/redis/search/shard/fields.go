@@ -54,8 +54,8 @@ func (s *Shard) prepare() {
 	for i := range x.Fields {
 		switch f := &x.Fields[i]; {
 		case f.NoIndex:
-		case f.Type == schema.Text && !f.NoStem && s.words.stemmer == nil:
-			s.words.stemmer = text.NewStemmer(x.Language)
+		case f.Type == schema.Text && !f.NoStem && s.words.stemmers == nil:
+			s.words.stemmers = newStemmers(x)
 		case f.Type == schema.Tag:
 			s.fields[i].tags = &dictionary{}
 		case f.Type == schema.Vector:
@@ -66,7 +66,7 @@ func (s *Shard) prepare() {
 
 // addFields adds the values of a new document, and returns its length: the number of its words, each with the weight of its field. It also
 // returns the result of peakOf.
-func (s *Shard) addFields(document uint32, fields []Values) (_, peak uint32) {
+func (s *Shard) addFields(document uint32, in language, fields []Values) (_, peak uint32) {
 	var length uint64
 	var room [256]uint64
 	words := room[:0]
@@ -90,7 +90,7 @@ func (s *Shard) addFields(document uint32, fields []Values) (_, peak uint32) {
 		case f.NoIndex:
 		case f.Type == schema.Text:
 			before := len(words)
-			words = s.addWords(words, document, i, v.Texts)
+			words = s.addWords(words, document, in, i, v.Texts)
 			length += uint64(len(words)-before) * uint64(s.textFields.weights[s.textFields.ordinals[i]])
 		case f.Type == schema.Tag:
 			s.addTags(document, i, v.Texts)
@@ -109,13 +109,14 @@ func (s *Shard) addFields(document uint32, fields []Values) (_, peak uint32) {
 }
 
 // addWords adds the texts of a TEXT field, and appends their words to a list for peakOf.
-func (s *Shard) addWords(words []uint64, document uint32, field int, values [][]byte) []uint64 {
+func (s *Shard) addWords(words []uint64, document uint32, in language, field int, values [][]byte) []uint64 {
 	ordinal := s.textFields.ordinals[field]
 	var first, position uint64
 	for _, value := range values {
 		for i, word := range s.splitter.Words(&s.index.Fields[field], value) {
 			position = first + uint64(i)
 			number := s.words.number(word)
+			s.words.stem(number, in)
 			s.words.note(number, occurrence{position<<s.textFields.bits | uint64(ordinal), document})
 			words = append(words, uint64(number)<<32|uint64(s.textFields.weights[ordinal]))
 		}

@@ -32,12 +32,15 @@ type cursor struct {
 	// end is the first document that the reader does not know. The list may have grown since its View was made.
 	end      uint32
 	hasSpots bool
+	// Unless mixed is nil, the cursor skips those of its documents that have another language.
+	language language
+	mixed    *documents
 }
 
 // read returns the next occurrences, as many as fit into a buffer. It returns none at the end.
 func (c *cursor) read(buffer []occurrence) []occurrence {
 	data, document, at, n := c.data, c.document, 0, 0
-	for ; n < len(buffer) && at < len(data); n++ {
+	for n < len(buffer) && at < len(data) {
 		var difference, spot uint64
 		difference, at = uvarintAt(data, at)
 		if document += uint32(difference); document >= c.end {
@@ -47,7 +50,10 @@ func (c *cursor) read(buffer []occurrence) []occurrence {
 		if c.hasSpots {
 			spot, at = uvarintAt(data, at)
 		}
-		buffer[n] = occurrence{spot, document}
+		if c.mixed == nil || c.mixed.traits[document].language == c.language {
+			buffer[n] = occurrence{spot, document}
+			n++
+		}
 	}
 	c.data, c.document = data[at:], document
 	return buffer[:n]

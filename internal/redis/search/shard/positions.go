@@ -51,9 +51,9 @@ func (s *Search) newLocator(st *step) locator {
 		l.children[i] = s.newLocator(child)
 	}
 	for _, t := range st.terms {
-		for _, word := range t.words {
+		for i := range t.words {
 			s.spend(listTime)
-			r := reader{cursor: t.lexicon.open(word, nil), fields: t.fields}
+			r := reader{cursor: s.open(&t, i, nil), fields: t.fields}
 			if len(r.read(r.current[:])) > 0 {
 				l.readers = appendHeld(s, l.readers, r)
 			}

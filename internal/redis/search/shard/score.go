@@ -13,7 +13,7 @@ import (
 //	weight × idf × f × (k1 + 1) / (f + k1 × (1 - b + b × length / average length))    with idf = ln(1 + (N - n + 0.5) / (n + 0.5))
 //
 // N counts the documents, and n those with the term. f and the length count words with the weights of their fields. The weight is the
-// product of the index's SCORE and of the weights of the nodes above the term. A tag is a term, and * is one with an idf and an f of 1.
+// product of the document's score and of the weights of the nodes above the term. A tag is a term, and * is one with an idf and an f of 1.
 // Other nodes add nothing.
 //
 // A score has the same bits on every processor. For that, sums have the order of the steps, and an explicit conversion of each product
@@ -66,12 +66,23 @@ func (m *Matches) Score(kind Scorer, counts *Counts) {
 	if counts.Length > 0 { // otherwise every document has the average length
 		c.base, c.perLength = bm25K1*(1-bm25B), float64(bm25K1*bm25B*float64(counts.Documents))/float64(counts.Length)
 	}
+	if kind == OldBM25 {
+		c.base = float64(oldBM25K1*(1+float64(counts.Length)/float64(max(counts.Documents, 1)))) / 2
+	}
 	s.spendOnSet()
 	for i := 1; i < len(m.set); i++ {
 		c.before[i] = c.before[i-1] + uint32(bits.OnesCount64(m.set[i-1]))
 	}
 	set := s.clone(m.set)
-	c.add(m.root, set, s.view.index.Score)
+	if x := s.view.index; x.ScoreField == nil {
+		c.add(m.root, set, x.Score)
+	} else {
+		c.add(m.root, set, 1)
+		for document := range m.All {
+			c.spend(scoreTime)
+			c.values[c.rank(document)] *= float64(c.traits[document].score)
+		}
+	}
 	s.release(set)
 	if kind != BM25 {
 		c.divide(m.root)
@@ -199,6 +210,9 @@ func (c *scorer) idf(n uint64) float64 {
 
 // addTo adds the score of one term to a document. weight includes the idf.
 func (c *scorer) addTo(document uint32, weight, f float64) {
+	if c.kind == OldBM25 {
+		f /= f + c.base
+	}
 	if c.spend(scoreTime); c.kind != BM25 {
 		c.values[c.rank(document)] += float64(weight * f)
 		return

@@ -69,7 +69,7 @@ func (s *Search) Documents() int { return s.liveCount }
 func (s *Search) Failures() (n int, key, reason []byte) {
 	first, found := uint32(0), false
 	for document := range s.failed.ascending {
-		if s.spend(compareTime); !found || bytes.Compare(s.Key(document), s.Key(first)) < 0 {
+		if s.spend(compareTime); !s.isExcluded(document) && (!found || bytes.Compare(s.Key(document), s.Key(first)) < 0) {
 			first, found = document, true
 		}
 	}

@@ -19,12 +19,29 @@ type documents struct {
 	peaks    []uint32 // see peakOf
 	reasons  column   // of the failures
 	expiries expiries
+	// traits is empty unless the index has a ScoreField or a LanguageField.
+	traits []traits
 
 	// live covers all documents, and failed only those up to the last failure.
 	live, failed           bitset
 	liveCount, failedCount int
 	totalLength            uint64 // of the live ones
 }
+
+// traits are the score and the language of a document.
+type traits struct {
+	score    float32 // as in Redis
+	language language
+}
+
+func (d *documents) traitsOf(document uint32) traits {
+	if len(d.traits) == 0 {
+		return traits{}
+	}
+	return d.traits[document]
+}
+
+func (d *documents) isExcluded(document uint32) bool { return string(d.reason(document)) == Excluded }
 
 func (d *documents) has(document uint32) bool { return d.live.has(document) || d.failed.has(document) }
 
@@ -40,8 +57,10 @@ func (d *documents) present(yield func(uint32) bool) {
 // leaveOut removes a present document from the sets and the counts.
 func (d *documents) leaveOut(document uint32) {
 	if d.failed.has(document) {
+		if !d.isExcluded(document) {
+			d.failedCount--
+		}
 		d.failed.remove(document)
-		d.failedCount--
 		return
 	}
 	d.live.remove(document)
@@ -103,7 +122,11 @@ func (s *Shard) Put(d *Document) {
 		s.prepare()
 	}
 	if e.size = uint32(min(d.Size(s.index), math.MaxInt32)); d.Failure == "" {
-		e.length, e.peak = s.addFields(uint32(s.places.len()), d.Fields)
+		e.score = float32(d.Score)
+		if s.index.LanguageField != nil {
+			e.language = languageOf(d.Language)
+		}
+		e.length, e.peak = s.addFields(uint32(s.places.len()), e.language, d.Fields)
 	}
 	s.add(&e)
 	s.measure()
@@ -116,6 +139,7 @@ type entry struct {
 	size, length, peak uint32
 	expiry             expiry
 	reason             []byte // is empty unless the document has failed
+	traits
 }
 
 // add gives a document the next number.
@@ -126,13 +150,18 @@ func (s *Shard) add(e *entry) {
 	*cell = document + 1
 	s.fingerprints, s.sizes, s.lengths = append(s.fingerprints, e.fingerprint), append(s.sizes, e.size), append(s.lengths, e.length)
 	s.peaks = append(s.peaks, e.peak)
+	if s.index.ScoreField != nil || s.index.LanguageField != nil {
+		s.traits = append(s.traits, e.traits)
+	}
 	s.expiries.set(document, e.expiry)
 	s.live, s.totalSize, s.view = s.live.covering(document), s.totalSize+int64(e.size), nil
 	if len(e.reason) > 0 {
 		s.reasons.addText(document, e.reason)
 		s.failed = s.failed.covering(document)
 		s.failed.add(document)
-		s.failedCount++
+		if !s.isExcluded(document) {
+			s.failedCount++
+		}
 		return
 	}
 	s.live.add(document)
@@ -197,7 +226,7 @@ func (s *Shard) measure() {
 	copied := bytesOf(s.live) + bytesOf(s.failed) + bytesOf(s.expiries.blocks) + int64(len(s.fields))*int64(unsafe.Sizeof(fieldView{}))
 	s.bytes = emptyBytes + helperBytes + copied + s.places.bytes() + bytesOf(s.lengths) + bytesOf(s.peaks) + s.reasons.bytes() + s.expiries.bytes() +
 		bytesOf(s.live) + bytesOf(s.failed) + bytesOf(s.byPlace) + bytesOf(s.fingerprints) + bytesOf(s.sizes) + bytesOf(s.fields) +
-		s.words.bytes()
+		bytesOf(s.traits) + s.words.bytes()
 	for i := range s.fields {
 		s.bytes += s.fields[i].bytes()
 	}

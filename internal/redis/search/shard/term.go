@@ -18,6 +18,8 @@ type term struct {
 	name    string
 	lexicon *lexicon
 	words   []uint32
+	// languages is set for a stem. Each word then counts only in the documents with its language.
+	languages []language
 	// A document matches if one of the words is in one of these fields, by their ordinals.
 	fields bitset
 	// weights holds the weight of an occurrence in each field, by ordinal. As in Redis, occurrences outside of fields count, too.
@@ -71,8 +73,9 @@ func (s *Search) terms(st *step) []term {
 	if st.Stem != st.Text {
 		add(wordTerm, st.Stem, t.lexicon.find(st.Stem))
 	}
-	t.weights = v.textFields.stemWeights
-	add(stemTerm, st.Stem, t.lexicon.withStem(st.Stem))
+	words, languages := t.lexicon.withStem(st.Stem)
+	t.weights, t.languages = v.textFields.stemWeights, languages
+	add(stemTerm, st.Stem, words)
 	return st.terms
 }
 
@@ -136,12 +139,22 @@ func (s *Search) isLive(t *term) bool {
 	return false
 }
 
+// open returns a cursor for the i-th word of a term. The cursor may use the capacity of room.
+func (s *Search) open(t *term, i int, room []byte) cursor {
+	c := t.lexicon.open(t.words[i], room)
+	if t.languages != nil && s.view.index.LanguageField != nil {
+		c.language, c.mixed = t.languages[i], &s.documents
+		s.spend(len(c.data)) // for the skipped occurrences
+	}
+	return c
+}
+
 // occurrences yields those of all words of a term, also in documents that are not live. A batch is valid until the next one.
 func (s *Search) occurrences(t *term) iter.Seq[[]occurrence] {
 	return func(yield func([]occurrence) bool) {
-		for _, word := range t.words {
+		for i := range t.words {
 			s.spend(listTime)
-			for c := t.lexicon.open(word, s.room[:]); len(c.data) > 0; {
+			for c := s.open(t, i, s.room[:]); len(c.data) > 0; {
 				batch := c.read(s.batch[:])
 				if s.spend(occurrenceTime * len(batch)); !yield(batch) {
 					return

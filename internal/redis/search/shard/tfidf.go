@@ -18,6 +18,11 @@ import (
 // Departs from Redis: Redis pairs the words for the slop in the order of their frequencies, and counts positions across fields. Its norm
 // also counts the words with one stem together.
 
+// The scorer that Redis calls BM25 is older than BM25STD, and ignores the length of the document. With the idf and the slop of TFIDF, a term adds
+//
+//	weight × idf × f / (f + k1 × (1 + average length) / 2) / slop
+const oldBM25K1 = float64(float32(bm25K1)) // Redis's digits
+
 // Scorer selects the formula of the scores.
 type Scorer uint8
 
@@ -26,6 +31,7 @@ const (
 	BM25 Scorer = iota
 	TFIDF
 	TFIDFByLength
+	OldBM25
 )
 
 // peakOf returns the highest f among the words of a document. Each of its occurrences is the number of a word in the upper half, and its
@@ -61,9 +67,12 @@ func (c *scorer) divide(root *step) {
 		}
 	}
 	for document := range c.set.ascending {
-		if c.spend(scoreTime); norms[document] == 0 {
+		switch c.spend(scoreTime); {
+		case c.kind == OldBM25:
+			c.values[rank] /= c.slop(root, words, document)
+		case norms[document] == 0:
 			c.values[rank] = 0
-		} else {
+		default:
 			c.values[rank] /= float64(norms[document]) * c.slop(root, words, document)
 		}
 		rank++

@@ -12,7 +12,7 @@ from redisvl.extensions.cache.llm import SemanticCache
 from redisvl.extensions.message_history import MessageHistory
 from redisvl.extensions.router import Route, SemanticRouter
 from redisvl.index import SearchIndex
-from redisvl.query import AggregateHybridQuery, CountQuery, FilterQuery, TextQuery, VectorQuery, VectorRangeQuery
+from redisvl.query import AggregateHybridQuery, CountQuery, FilterQuery, HybridQuery, TextQuery, VectorQuery, VectorRangeQuery
 from redisvl.query.filter import Geo, GeoRadius, Num, Tag, Text
 from redisvl.redis.utils import array_to_buffer, convert_bytes, make_dict
 from redisvl.utils.vectorize import CustomVectorizer
@@ -99,6 +99,22 @@ def check_text(index, items, n):
     want((len(found), numbers(found)[0]), (3, n))
 
 
+def check_hybrid(index, items, n):
+    vector = embed(sentence(n))
+    near = {i["n"]: 1 - distance(vector, i["embedding"]) / 2 for i in items}
+    names = {"yield_text_score_as": "words", "yield_vsim_score_as": "near", "yield_combined_score_as": "both"}
+
+    def ask(**options):
+        return index.query(HybridQuery(f"no{n}", "title", vector, "embedding", num_results=3, return_fields=["n"], stopwords=None, **options))
+
+    want(numbers(ask())[0], n)
+    found = ask(combination_method="LINEAR", linear_alpha=0.25, vector_search_method="KNN", text_scorer="BM25", **names)
+    want(numbers(found), sorted(near, key=near.get, reverse=True)[:3])
+    want_near([r["both"] for r in found], [0.25 * float(r.get("words", 0)) + 0.75 * near[int(r["n"])] for r in found])
+    found = ask(combination_method="RRF", vector_search_method="RANGE", range_radius=0.01, filter_expression=Num("n") == n, **names)
+    want_near([r["both"] for r in found], [2 / 61])
+
+
 def check_aggregation(index, items):
     result = index.aggregate(AggregateRequest("*").group_by("@shelf", reducers.count().alias("items")))
     rows = [make_dict(row) for row in convert_bytes(result.rows)]
@@ -156,6 +172,7 @@ for round in rounds():
         check_filters(index, items, n)
         check_vectors(index, items, n)
         check_text(index, items, n)
+        check_hybrid(index, items, n)
         check_aggregation(index, items)
     check_cache(cache, round)
 
