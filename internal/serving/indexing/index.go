@@ -71,14 +71,16 @@ func (r *Replica) readCatalog() (c *catalog.Catalog, indexes []*index, err error
 		if err != nil {
 			return nil, nil, fmt.Errorf("the index %.64q: %w", d.Name, err)
 		}
-		indexes = appendFormer(append(indexes, newIndex(d, parsed)), d, old)
+		indexes = appendFormer(append(indexes, s.newIndex(d, parsed)), d, old)
 	}
 	return c, indexes, nil
 }
 
 // newIndex returns an index that lacks all slots.
-func newIndex(d *catalog.Definition, parsed *schema.Index) *index {
-	return &index{definition: d, schema: parsed, content: &content{shard.New(parsed), document.NewReader(parsed)}, missing: allSlots}
+func (s *Service) newIndex(d *catalog.Definition, parsed *schema.Index) *index {
+	empty := shard.New(parsed)
+	empty.Means = &s.means
+	return &index{definition: d, schema: parsed, content: &content{empty, document.NewReader(parsed)}, missing: allSlots}
 }
 
 // named returns the index with a name, followed by its former one if there is one.
@@ -118,7 +120,7 @@ func (r *Replica) rebuild(chosen func(*index) bool) {
 	indexes := slices.Clone(r.indexes)
 	for i, x := range indexes {
 		if chosen(x) {
-			indexes[i] = newIndex(x.definition, x.schema)
+			indexes[i] = r.service.newIndex(x.definition, x.schema)
 		}
 	}
 	r.setIndexes(indexes)

@@ -146,7 +146,7 @@ func (r *Replica) drop(x *index) {
 
 // revive begins to build an unfit index again, and returns the new one.
 func (r *Replica) revive(x *index) *index {
-	next := newIndex(x.definition, x.schema)
+	next := r.service.newIndex(x.definition, x.schema)
 	next.unfit = x.unfit
 	r.replace(x, next)
 	return next

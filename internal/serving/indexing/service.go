@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorddb/quord/internal/redis/search/catalog"
 	"github.com/quorddb/quord/internal/redis/search/ft"
+	"github.com/quorddb/quord/internal/redis/search/scan"
 	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/serving"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -68,6 +69,7 @@ type Service struct {
 	decoded *catalog.Catalog
 
 	pools pools
+	means scan.Means
 }
 
 // New returns a Service without replicas.

@@ -80,7 +80,7 @@ func (r *Replica) handOver(d *round) {
 			r.service.setView(x, b.view, b.shard)
 			b.heir.narrowed = true // its layout or its slots may have changed since
 			if x.strands {
-				b.heir.replace(x, newIndex(x.definition, x.schema))
+				b.heir.replace(x, b.heir.service.newIndex(x.definition, x.schema))
 			}
 		}
 	}

@@ -24,6 +24,7 @@
 // depends on the order in which the vectors were added.
 //
 // The searches of several sets for one query can share their bounds (pool.go). The misses of the sieve then also depend on their order.
+// Sets with similar vectors can also share their means, and so the codes of a query (shared_means.go).
 //
 // The two inner loops are in assembly for amd64 and arm64 (loops.go). The build tag purego selects plain Go, with the same results.
 //

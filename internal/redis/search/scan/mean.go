@@ -23,21 +23,27 @@ const (
 type mean struct {
 	point     []float32
 	length    float64
-	replaceAt int // the size of the set from which new vectors get another mean
+	variance  float64 // the expected square of the distance from the true mean
+	replaceAt int     // the size of the set from which new vectors get another mean
 }
 
 // newMean estimates the mean of v's vectors from their codes. Without vectors it is the origin.
 func newMean(v View) *mean {
 	width := widthOf(v.dimensions)
 	sum := make([]float64, width)
-	sample := v.sample()
+	sample, squares := v.sample(), 0.0
 	for _, p := range sample {
 		scale, point := float64(p.chunk.measures[p.row].scale), p.chunk.mean.point
 		for i, n := range p.chunk.code(p.row) {
-			sum[i] += float64(point[i]) + scale*float64(n)
+			x := float64(point[i]) + scale*float64(n)
+			sum[i] += x
+			squares += x * x
 		}
 	}
 	m := &mean{point: withRoom[float32](width)[:width], replaceAt: max(firstMeanAt, meanGrowth*v.count)}
+	if n := float64(len(sample)); n > 1 {
+		m.variance = (squares - dot(sum, sum)/n) / (n * (n - 1))
+	}
 	for i, x := range sum {
 		m.point[i] = float32(x / float64(max(1, len(sample))))
 		sum[i] = float64(m.point[i])

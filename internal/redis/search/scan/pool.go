@@ -56,10 +56,35 @@ func (p *Pool) replace(set uint32, k int, highs []float64) []pooled {
 	return p.best
 }
 
-// A Rotation keeps the rotated vector of one query for its searches of several sets. The zero value is ready for use, by any goroutine.
+// A Rotation keeps the rotated vector of one query, and its codes, for its searches of several sets. The zero value is ready for use, by
+// any goroutine.
 type Rotation struct {
 	once    sync.Once
 	rotated []float64
+
+	mu    sync.Mutex
+	codes []centered
+}
+
+// center is like q.center. r may be nil.
+func (r *Rotation) center(q *query, m *mean) {
+	if r == nil {
+		q.center(m)
+		return
+	}
+	r.mu.Lock()
+	codes := r.codes
+	r.mu.Unlock()
+	if i := slices.IndexFunc(codes, func(c centered) bool { return c.mean == m }); i >= 0 {
+		q.centered = codes[i]
+		return
+	}
+	q.center(m)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.codes) < maxMeans {
+		r.codes = append(r.codes, q.centered)
+	}
 }
 
 // of is like rotate. r may be nil.

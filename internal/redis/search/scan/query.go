@@ -27,7 +27,11 @@ type query struct {
 	// doubt is the share of the largest possible Q·e that the bounds allow for. It is 1 in an exact search.
 	doubt float64
 
-	// The other fields depend on the mean.
+	centered
+}
+
+// centered is the part of a query that depends on the mean. Its slices never change, so searches may share them.
+type centered struct {
 	mean           *mean
 	code           []int16
 	signs          []uint64
@@ -41,16 +45,12 @@ type query struct {
 
 // newQuery returns a query for the rotated vector in w, which it uses until the search ends.
 func newQuery(m Metric, w *workspace, doubt float64) *query {
-	width := len(w.rotated)
-	return &query{
-		metric: m, space: w, length: math.Sqrt(dot(w.rotated, w.rotated)), doubt: doubt,
-		code: make([]int16, width), signs: make([]uint64, width/block),
-	}
+	return &query{metric: m, space: w, length: math.Sqrt(dot(w.rotated, w.rotated)), doubt: doubt}
 }
 
 // center prepares the query for chunks with the given mean.
 func (q *query) center(m *mean) {
-	q.mean = m
+	q.centered = centered{mean: m, code: make([]int16, len(m.point)), signs: make([]uint64, len(m.point)/block)}
 	if fits := q.length <= maxLength; !fits {
 		q.constant = math.NaN()
 		return

@@ -128,7 +128,7 @@ func (v View) scan(work *meter, sieve bool, limit float64, visit func(candidate)
 			continue
 		}
 		if q.mean != c.mean {
-			q.center(c.mean)
+			work.search.Rotation.center(q, c.mean)
 			work.spend(centerTime * width)
 		}
 		if sieve && !math.IsInf(limit, 1) {

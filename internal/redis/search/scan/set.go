@@ -11,6 +11,9 @@ const MaxDimensions = 32768
 
 // A Set holds the codes of the vectors of one field. A document may have several. It only grows; Compact leaves vectors behind.
 type Set struct {
+	// Means is shared with other sets. It may be nil.
+	Means *Means
+
 	view View
 	room int   // the free rows of view.last
 	held int64 // the memory of the means and the closed chunks
@@ -39,7 +42,7 @@ func (s *Set) Add(document uint32, v []float64) {
 	s.view.checkDimensions(v)
 	m := s.view.last.mean
 	if m == nil || s.view.count >= m.replaceAt {
-		m = newMean(s.view)
+		m = s.Means.like(newMean(s.view))
 	}
 	c, row := s.extend(document, m)
 
@@ -98,6 +101,7 @@ func (s *Set) View() View { return s.view }
 // It calls renumber once for each vector, in ascending order, and leaves s unchanged.
 func (s *Set) Compact(renumber func(document uint32) (uint32, bool)) *Set {
 	compact := New(s.view.dimensions, s.view.metric)
+	compact.Means = s.Means
 	for from := range s.view.chunks {
 		for i, old := range from.documents {
 			document, keep := renumber(old)

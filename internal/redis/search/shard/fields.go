@@ -60,6 +60,7 @@ func (s *Shard) prepare() {
 			s.fields[i].tags = &dictionary{}
 		case f.Type == schema.Vector:
 			s.fields[i].vectors = scan.New(f.Vector.Dimensions, metrics[f.Vector.Metric])
+			s.fields[i].vectors.Means = s.Means
 		}
 	}
 }

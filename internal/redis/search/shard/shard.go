@@ -7,6 +7,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"github.com/quorddb/quord/internal/redis/search/scan"
 	"github.com/quorddb/quord/internal/redis/search/schema"
 	"github.com/quorddb/quord/internal/redis/search/text"
 )
@@ -78,6 +79,9 @@ func (d *documents) reason(document uint32) []byte {
 
 // Shard is the part of one index in one replica.
 type Shard struct {
+	// Means is shared with the other shards of the node. It may be set before the first document.
+	Means *scan.Means
+
 	index *schema.Index
 	documents
 	byPlace      table
