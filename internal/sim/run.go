@@ -46,7 +46,7 @@ type Options struct {
 	Transactors int
 	// Shoppers is the number of clients of an always-writable keyspace. It needs format 2 from the start. Default 0.
 	Shoppers int
-	// Searchers is the number of clients that write indexed keys and search them, at most 15. It needs format 4 from the start. With them
+	// Searchers is the number of clients that write indexed keys and search them, at most 15. It needs format 6 from the start. With them
 	// Config.Background and Config.PendingKeys have defaults of their own. Default 0.
 	Searchers int
 	// Scanners is the number of clients of the commands on all keys, such as SCAN and DBSIZE. As many workers wait for jobs. Default 0.

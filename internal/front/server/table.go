@@ -94,7 +94,7 @@ var handlers = map[string]handler{
 	"ft.aliasadd": changeIndexes, "ft.aliasupdate": changeIndexes, "ft.aliasdel": changeIndexes,
 	"ft._list": describeIndexes(command.AppendIndexNames), "quord.indexes": describeIndexes(command.AppendIndexCommands),
 	"ft.search": search, "ft.aggregate": search, "ft.info": search, "ft.tagvals": search,
-	"ft.cursor|read": useCursor, "ft.cursor|del": useCursor,
+	"ft.cursor|read": useCursor, "ft.cursor|del": useCursor, "ft.hybrid": search, "ft.aliaslist": listAliases,
 
 	"subscribe": subscribe(channels), "psubscribe": subscribe(patterns), "ssubscribe": subscribe(shardChannels),
 	"unsubscribe": unsubscribe(channels), "punsubscribe": unsubscribe(patterns), "sunsubscribe": unsubscribe(shardChannels),

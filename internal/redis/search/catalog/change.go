@@ -71,7 +71,7 @@ func (c *Catalog) ChangeIn(f format.Number, name string, words []string) (*Catal
 	return build(c.Version+1, next.Indexes, next.Aliases), nil
 }
 
-// Concerned returns the existing indexes whose definition or aliases a command of Change would change, or FT.ALIASLIST would show.
+// Concerned returns the existing indexes that a command of Change would affect. For FT.ALIASLIST it returns the named index.
 // It needs only the first two words. If the command's index or alias does not exist, it returns the command's error.
 func (c *Catalog) Concerned(name string, words []string) ([]*Definition, error) {
 	need := func(d *Definition, otherwise error) ([]*Definition, error) {
