@@ -18,6 +18,7 @@ var mayNameFormats = []string{
 	"internal/front/operator/setting.go",         // the same
 	"internal/replica/tablet/format.go",          // a tablet of the newest format need not check commands
 	"internal/redis/eval/format.go",              // the front end parses every option, to refuse the later ones
+	"internal/redis/search/schema/parse.go",      // a stored definition has passed the grammar of its format
 	"internal/cli/scratch/scratch.go",            // no replica: a tool's own store
 	"internal/sim/mirror/mirror.go",              // no replica: the simulator replays the feed into it
 	"internal/redis/command/memview/memview.go",  // no replica: the view of tests

@@ -135,7 +135,7 @@ func Decode(b []byte) (*Catalog, error) {
 		for j := range words {
 			words[j] = string(r.Blob())
 		}
-		indexes[i] = define(format.Newest, name, words)
+		indexes[i] = define(schema.LatestGrammar, name, words)
 	}
 	aliases := make([]Alias, r.Count(2))
 	for i := range aliases {

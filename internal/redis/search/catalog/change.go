@@ -38,7 +38,7 @@ const (
 // Change returns the catalog after FT.CREATE, FT.ALTER, FT.DROPINDEX without DD, FT.ALIASADD, FT.ALIASUPDATE or FT.ALIASDEL. name is that of
 // the command in lower case, and words are its arguments. The error is the whole text of the reply.
 func (c *Catalog) Change(name string, words []string) (*Catalog, error) {
-	return c.ChangeIn(format.Newest, name, words)
+	return c.ChangeIn(schema.LatestGrammar, name, words)
 }
 
 // ChangeIn is like Change with the grammar of a format.
@@ -49,7 +49,7 @@ func (c *Catalog) ChangeIn(f format.Number, name string, words []string) (*Catal
 	case name == "ft.create" && len(words) > 1:
 		err = next.create(f, words[0], words[1:])
 	case name == "ft.alter" && len(words) > 1:
-		err = next.alter(words[0], words[1:])
+		err = next.alter(f, words[0], words[1:])
 	case name == "ft.dropindex" && (len(words) == 1 || len(words) == 2 && words[1] == ""): // redis-py 5 sends "" in place of DD
 		err = next.drop(words[0])
 	case name == "ft.aliasadd" && len(words) == 2:
@@ -120,7 +120,7 @@ func (c *Catalog) create(f format.Number, name string, words []string) error {
 	return err
 }
 
-func (c *Catalog) alter(name string, words []string) error {
+func (c *Catalog) alter(f format.Number, name string, words []string) error {
 	old := c.Resolve(name)
 	if old == nil {
 		return errUnknown
@@ -129,7 +129,7 @@ func (c *Catalog) alter(name string, words []string) error {
 	if err != nil {
 		return err
 	}
-	d := define(format.Newest, old.Name, words)
+	d := define(f, old.Name, words)
 	c.Indexes[slices.Index(c.Indexes, old)] = d
 	_, err = d.Index()
 	return err

@@ -7,8 +7,11 @@ import (
 	"github.com/quorddb/quord/internal/base/format"
 )
 
+// LatestGrammar is the format in which stored definitions and those of tools are parsed. A log entry uses that of its tablet.
+const LatestGrammar = format.Newest
+
 // Parse returns the index that the words of FT.CREATE after the name define. The text of an error is the whole error reply.
-func Parse(name string, words []string) (*Index, error) { return ParseIn(format.Newest, name, words) }
+func Parse(name string, words []string) (*Index, error) { return ParseIn(LatestGrammar, name, words) }
 
 // ParseIn is like Parse with the grammar of a format.
 func ParseIn(f format.Number, name string, words []string) (*Index, error) {
