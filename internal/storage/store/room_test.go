@@ -136,6 +136,8 @@ func TestStepsWaitForRoom(t *testing.T) {
 		d.must(d.CompactAll(t.Context()))
 	}
 	d.must(d.Reclaim(t.Context(), keys*size))
+	compacted := d.TableBytes()
+	d.await("the removal of the old tables", func() bool { return d.sizeOf("data") < compacted+100<<10 }) // it would make room later
 	for i := range keys / 8 {
 		d.set(fmt.Sprint("key", 8*i), size)
 	}
@@ -149,7 +151,7 @@ func TestStepsWaitForRoom(t *testing.T) {
 	}
 	before := d.TableBytes()
 	d.filler.Store(0)
-	if d.must(d.Reclaim(t.Context(), keys*size)); d.TableBytes() > before-keys/10*size {
+	if d.must(d.Reclaim(t.Context(), keys*size)); d.TableBytes() > compacted+keys/40*size {
 		t.Errorf("with room, the tables shrink only from %d to %d bytes", before, d.TableBytes())
 	}
 }
