@@ -207,6 +207,10 @@ func TestTheTimeOfADividedTransaction(t *testing.T) {
 	w.plain(n, "SET", key(0), "1")
 	w.run(3 * time.Second)
 	w.plain(n, "SET", key(0), "1")
+	w.reply(n.Coordinate(multi(nil, "SET "+far[0]+" 1", "SET "+far[1]+" 1")))
+	if s := w.coordinatorStats(); s.Divided != 2 {
+		t.Errorf("%+v, want SETs without a TTL to be divided", s)
+	}
 	expire(far[0], far[1])
 	w.want("the TTL", w.plain(n, "TTL", far[0]), ":100\r\n")
 	if w.coordinatorStats().Refused == 0 {

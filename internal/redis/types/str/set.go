@@ -28,9 +28,12 @@ func evalPSetEX(v eval.View, args [][]byte, out []byte) []byte {
 
 // Set implements SET and its variants. A plain SET does not read the key.
 func Set(v eval.View, name string, key, value []byte, o *eval.SetOptions, out []byte) []byte {
-	at, problem := o.Expiry(v.Now(), name)
-	if problem != "" {
-		return resp.AppendError(out, problem)
+	var at int64
+	var problem string
+	if o.Unit != eval.NoExpiry { // a transaction that asks for no time can be divided among tablets whose clocks differ
+		if at, problem = o.Expiry(v.Now(), name); problem != "" {
+			return resp.AppendError(out, problem)
+		}
 	}
 	var old record.Record
 	var found bool
