@@ -88,11 +88,25 @@ func awaitSameKeys(t *testing.T, spare, source *cluster.Node) {
 // run increments the counters until ctx ends. The clients must not retry.
 func (w *twins) run(ctx context.Context, client func() *redis.Client) {
 	for ctx.Err() == nil {
-		if client().Eval(ctx, "for _, key in ipairs(KEYS) do redis.call('incr', key) end return 1", twinKeys).Err() == nil {
+		if w.increment(ctx, client()) == nil {
 			w.acked++
 			continue
 		}
 		w.failed++
 		_ = workload.Sleep(ctx, 50*time.Millisecond) // the loop looks at ctx
 	}
+}
+
+// increment alternates between a script, which the coordinator evaluates, and a MULTI, which the tablets evaluate from format 6 on.
+func (w *twins) increment(ctx context.Context, c *redis.Client) error {
+	if w.acked%2 == 0 {
+		return c.Eval(ctx, "for _, key in ipairs(KEYS) do redis.call('incr', key) end return 1", twinKeys).Err()
+	}
+	_, err := c.TxPipelined(ctx, func(p redis.Pipeliner) error {
+		for _, key := range twinKeys {
+			p.Incr(ctx, key)
+		}
+		return nil
+	})
+	return err
 }

@@ -89,7 +89,11 @@ func rollOut(t *testing.T, from release) {
 		}
 	}
 	r.restart(c.Nodes[4], r.today)
+	r.awaitDivided(false)
 	must(t, c.Raise(step(t, "raising the format"), c.Nodes[2], newest))
+	if from.format >= 3 {
+		r.awaitDivided(true)
+	}
 	quord(t, c, c.Nodes[1], "keyspace", "set", "ledger:", "--together") // moves keys of both releases, which the load still writes
 	quord(t, c, c.Nodes[1], "keyspace", "set", "count:", "--together")
 	wantSearch(t, c.Nodes[2])
@@ -267,6 +271,18 @@ func (r *rollout) wantNoDivergence() {
 			r.Fatalf("quord_replicas_diverged_total of %s is not 0, or its log says %q", n.Name, n.Broken())
 		}
 	}
+}
+
+// awaitDivided checks whether the tablets have evaluated their shares of a transaction.
+func (r *rollout) awaitDivided(want bool) {
+	r.Helper()
+	eventually(r.T, "counting the divided commands", func() error {
+		n, err := r.c.Metric(r.Context(), "quord_coordinator_divided_commands_total")
+		if err == nil && n > 0 != want {
+			err = fmt.Errorf("there are %.0f", n)
+		}
+		return err
+	})
 }
 
 // wantNoRaise checks that the format cannot be raised while a member runs the release.
