@@ -31,7 +31,7 @@ var groups = []group{
 	{"tablets", "", tabletSystems, writeTablets},
 	{"sharded", "benchmarks.md", shardedSystems, writeSharded},
 	{"growth", "benchmarks.md", growthSystems, writeGrowth},
-	{"across", "", acrossSystems, writeGrowth},
+	{"across", "benchmarks.md", acrossSystems, writeGrowth},
 	{"copies", "", copySystems, writeCopies},
 	{"archive", "", archiveSystems, writeArchive},
 	{"failover", "", failoverSystems, writeFailover},

@@ -277,8 +277,8 @@ func (s cpuSample) busiest(before cpuSample) (most time.Duration) {
 	return most
 }
 
-// maxMGETRequests is the goal for an MGET of ten keys on manyNodes: half of the 16 that two rounds take in 32 tablets, and a few second looks.
-const maxMGETRequests = 8.4
+// maxMGETRequests is the goal for an MGET of ten keys on manyNodes: one for each other node that leads some of its keys.
+const maxMGETRequests = 6.4
 
 func writeGrowth(out io.Writer, o options, r *results) {
 	capped := "no cap"

@@ -182,7 +182,8 @@ func report(o options, root string, g group, r *results) error {
 	g.write(&figures, o, r)
 	fmt.Printf("\n%s", figures.String())
 	return errors.Join(store(o, root, g.name, g.page, figures.String()),
-		storePicture(o, root, "valkey.svg", valkeyPicture(r)), storePicture(o, root, "growth.svg", growthPicture(r)))
+		storePicture(o, root, "valkey.svg", valkeyPicture(r)), storePicture(o, root, "growth.svg", growthPicture(r, growthRows)),
+		storePicture(o, root, "across.svg", growthPicture(r, acrossRows())))
 }
 
 // storePicture writes a picture to its file, and with -doc to the manual. It does nothing if the picture is nil.

@@ -48,11 +48,11 @@ func valkeyPicture(r *results) []byte {
 	return []byte(b.String())
 }
 
-// growthPicture returns the multiples of the group growth as a bar chart in SVG, or nil if one was not measured.
-func growthPicture(r *results) []byte {
+// growthPicture returns the multiples of some rows as a bar chart in SVG, or nil if one was not measured.
+func growthPicture(r *results, rows []growthRow) []byte {
 	const linear = manyNodes / fewNodes
 	var bars []bar
-	for _, g := range growthRows {
+	for _, g := range rows {
 		multiple, _, ok := (&goal{system: g.name, load: onMany, peer: g.name, other: onFew}).reached(r)
 		if !ok {
 			return nil

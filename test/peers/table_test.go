@@ -119,7 +119,7 @@ func TestTablesOfSyncsAndOfTheRelease(t *testing.T) {
 func TestTableOfGrowth(t *testing.T) {
 	r := newResults()
 	for i, many := range []grown{{32, 1, 0.5, 0}, {32, 1, 0, 7}, {32, 16, 0, 0}, {32, 3, 0, 0}, {32, 1, 0, 0}, {1, 1, 0, 0}} {
-		if growthPicture(r) != nil {
+		if growthPicture(r, growthRows) != nil {
 			t.Errorf("there is a picture of %d rows", i)
 		}
 		r.add(growthRows[i].name, onFew, measurement{perSecond: 1000, grown: grown{tablets: 1, requests: 0.7}})
@@ -127,10 +127,10 @@ func TestTableOfGrowth(t *testing.T) {
 	}
 	var out strings.Builder
 	writeGrowth(&out, options{}, r)
-	out.Write(growthPicture(r))
+	out.Write(growthPicture(r, growthRows))
 	for _, want := range []string{
 		"| GET of one key | 1000 | 3200 | 3.20 | 1 → 32 | 0.70 → 1.00 | 0.00 → 0.50 | 0 | 3.0 | reached |", "| 7 | 2.6 | missed |",
-		"| 0.70 → 16.00 | 0.00 → 0.00 | 0 | 3.0, with 8.4 requests | missed |", "| 2.5 | missed |", ">3.2</text>",
+		"| 0.70 → 16.00 | 0.00 → 0.00 | 0 | 3.0, with 6.4 requests | missed |", "| 2.5 | missed |", ">3.2</text>",
 	} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("no %q in\n%s", want, out.String())
