@@ -11,38 +11,46 @@ import (
 	"github.com/quorddb/quord/internal/redis/parts"
 )
 
-// A backup reads several tablets at once, each straight from another node. So its rate grows with the cluster, and no node works harder
-// than for one tablet.
+// A backup reads several pages at once, each straight from another node. So its rate grows with the cluster, and no node works harder
+// than for one tablet. Many tablets take turns in the files, so a restore that reads these in order keeps all nodes busy too.
 
 const (
-	// maxStreams bounds the tablets that are read at a time.
+	// maxStreams bounds the pages that are read at a time.
 	maxStreams = 8
+	// maxInTurns bounds the tablets that take turns. The others wait, so that the first snapshots can be closed early.
+	maxInTurns = 32
 	// spreadFrom is the size of the data from which a backup or a restore uses several nodes.
 	spreadFrom = 4 * chunkSize
 )
 
-// schedule gives each stream a tablet whose node serves no other one.
+// schedule chooses the tablet that is read next, at a node that serves no other one.
 type schedule struct {
-	mu   sync.Mutex
-	left []admin.CutTablet
-	busy map[string]bool // by the id of a node
+	left []*stream
+	busy map[string]*stream // by the id of a node
 }
 
-// next ends the work at a node, and returns another tablet, with its node first. That is a follower if the tablet has one. If all nodes of
-// the remaining tablets are busy, it finds none, and the streams of these nodes do the rest.
-func (s *schedule) next(done string) (_ admin.CutTablet, found bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	delete(s.busy, done)
-	for i, t := range s.left {
-		followers := t.Nodes[:max(len(t.Nodes)-1, 1)]
-		if free := slices.IndexFunc(followers, func(id string) bool { return !s.busy[id] }); free >= 0 {
-			t.Nodes[0], t.Nodes[free] = t.Nodes[free], t.Nodes[0]
-			s.left, s.busy[t.Nodes[0]] = slices.Delete(s.left, i, i+1), true
-			return t, true
+// next returns a tablet with a free node first, or nil. That node is a follower if the tablet has one.
+func (s *schedule) next() *stream {
+	if len(s.busy) == maxStreams {
+		return nil
+	}
+	for i, one := range s.left[:min(len(s.left), maxInTurns-len(s.busy))] {
+		nodes := one.tablet.Nodes
+		if free := slices.IndexFunc(nodes[:max(len(nodes)-1, 1)], func(id string) bool { return s.busy[id] == nil }); free >= 0 {
+			nodes[0], nodes[free] = nodes[free], nodes[0]
+			s.left, s.busy[nodes[0]] = slices.Delete(s.left, i, i+1), one
+			return one
 		}
 	}
-	return admin.CutTablet{}, false
+	return nil
+}
+
+// free ends the turn at a node. If its tablet has more pages, it waits for another turn.
+func (s *schedule) free(node string) {
+	if one := s.busy[node]; one.at.Section != parts.End {
+		s.left = slices.Insert(s.left, min(len(s.left), maxInTurns-len(s.busy)), one)
+	}
+	delete(s.busy, node)
 }
 
 // copyTablets copies all tablets of a backup.
@@ -74,20 +82,35 @@ func (t *taking) copyAtOnce(ctx context.Context, tablets []admin.CutTablet) erro
 	t.files.further = (streams - 1) / 2
 	reading, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	routes, s := t.cluster.Routes(reading, &ring), schedule{left: tablets, busy: map[string]bool{}}
-	var running sync.WaitGroup
-	for range streams {
-		running.Go(func() {
-			for tablet, found := s.next(""); found && reading.Err() == nil; tablet, found = s.next(tablet.Nodes[0]) {
-				c := routes.Connect(tablet.Nodes[0])
-				if err := t.copyTablet(reading, c, tablet); err != nil {
+	routes, s := t.cluster.Routes(reading, &ring), schedule{busy: map[string]*stream{}}
+	for _, tablet := range tablets {
+		s.left = append(s.left, &stream{taking: t, tablet: tablet})
+	}
+	connections, ended := map[string]func() *target.Quord{}, make(chan string)
+	for {
+		for reading.Err() == nil {
+			one := s.next()
+			if one == nil {
+				break
+			}
+			node := one.tablet.Nodes[0]
+			if connections[node] == nil {
+				connections[node] = sync.OnceValue(func() *target.Quord { return routes.Connect(node) }) // it may take seconds
+				defer func() { connections[node]().Close() }()
+			}
+			connection := connections[node]
+			go func() {
+				if err := one.takeTurn(reading, connection()); err != nil {
 					cancel(err)
 				}
-				c.Close()
-			}
-		})
+				ended <- node
+			}()
+		}
+		if len(s.busy) == 0 {
+			break
+		}
+		s.free(<-ended)
 	}
-	running.Wait()
 	if err := context.Cause(reading); err != nil {
 		return err
 	}
@@ -98,9 +121,39 @@ func (t *taking) copyAtOnce(ctx context.Context, tablets []admin.CutTablet) erro
 // parts back until it has the last one. For a key that is too large for that, it keeps the other streams waiting instead.
 type stream struct {
 	*taking
-	time    int64  // of the tablet
-	kept    []byte // the first parts of a key
-	hasTurn bool   // it holds taking.turn
+	tablet  admin.CutTablet
+	at      parts.Cursor // of the next page
+	kept    []byte       // the first parts of a key
+	hasTurn bool         // it holds taking.turn
+}
+
+// takeTurn copies a page, and further ones while the stream keeps the others waiting, or keeps much of a key back.
+func (s *stream) takeTurn(ctx context.Context, c *target.Quord) (err error) {
+	defer s.release()
+	for {
+		var page []byte
+		if page, s.at, err = s.cut.ReadPage(ctx, c, &s.tablet, s.at, s.Match.Cover()); err == nil {
+			err = s.add(ctx, page)
+		}
+		switch {
+		case err != nil:
+			return fmt.Errorf("tablet %d: %w", s.tablet.Slots[0], err)
+		case s.at.Section == parts.End:
+			return s.close(ctx, c)
+		case !s.hasTurn && len(s.kept) <= parts.Size:
+			s.kept = append([]byte(nil), s.kept...) // frees the page
+			return nil
+		}
+	}
+}
+
+// close closes the snapshots of a tablet after its last page.
+func (s *stream) close(ctx context.Context, c *target.Quord) error {
+	if s.hasTurn || len(s.kept) > 0 {
+		return fmt.Errorf("tablet %d: the last part of a key is missing", s.tablet.Slots[0])
+	}
+	_, err := c.Do(ctx, "QUORD.BACKUP", "CLOSE", s.cut.ID, s.tablet.Slots[0])
+	return err
 }
 
 func (s *stream) add(ctx context.Context, page []byte) error {
@@ -117,7 +170,7 @@ func (s *stream) add(ctx context.Context, page []byte) error {
 		s.hasTurn = true
 	}
 	if s.latest != s { // a restore begins a new pipeline at each time
-		s.latest, s.files.time, s.files.noted = s, s.time, 0
+		s.latest, s.files.time, s.files.noted = s, s.tablet.TimeMillis, 0
 	}
 	end := len(page)
 	if whole > 0 {

@@ -22,7 +22,7 @@ func TestStreamsKeepThePartsOfAKeyTogether(t *testing.T) {
 	var running sync.WaitGroup
 	for tablet := int64(1); tablet <= tablets; tablet++ {
 		running.Go(func() {
-			s, rng := &stream{taking: all, time: tablet}, rand.New(rand.NewPCG(uint64(tablet), 1))
+			s, rng := &stream{taking: all, tablet: admin.CutTablet{TimeMillis: tablet}}, rand.New(rand.NewPCG(uint64(tablet), 1))
 			defer s.release()
 			var page []byte
 			for key := range keys {
@@ -66,35 +66,35 @@ func TestStreamsKeepThePartsOfAKeyTogether(t *testing.T) {
 // No tablet may be left out. A node that served two streams, or the tablet that it leads, would have less time for its clients.
 func TestEachTabletIsReadAtAFreeFollower(t *testing.T) {
 	for seed := range uint64(50) {
-		rng, s := rand.New(rand.NewPCG(seed, 1)), schedule{busy: map[string]bool{}}
+		const pages = 5
+		rng, s := rand.New(rand.NewPCG(seed, 1)), schedule{busy: map[string]*stream{}}
 		var leaders, reading []string
-		for i := range 1 + rng.IntN(20) {
-			nodes := strings.Fields(strings.Trim(fmt.Sprint(rng.Perm(6)[:1+rng.IntN(3)]), "[]"))
-			s.left, leaders = append(s.left, admin.CutTablet{Index: int64(i), Nodes: nodes}), append(leaders, nodes[len(nodes)-1])
+		for i := range 1 + rng.IntN(3*maxInTurns) {
+			nodes := strings.Fields(strings.Trim(fmt.Sprint(rng.Perm(12)[:1+rng.IntN(3)]), "[]"))
+			s.left = append(s.left, &stream{tablet: admin.CutTablet{Index: int64(i), Nodes: nodes}})
+			leaders = append(leaders, nodes[len(nodes)-1])
 		}
-		copied := map[int64]bool{}
-		take := func(done string) {
-			tablet, found := s.next(done)
-			if !found {
-				return
+		read, open := make([]int, len(leaders)), map[int64]bool{}
+		for len(s.left)+len(reading) > 0 {
+			for one := s.next(); one != nil; one = s.next() {
+				i, node := one.tablet.Index, one.tablet.Nodes[0]
+				if slices.Contains(reading, node) || len(reading) == maxStreams || len(one.tablet.Nodes) > 1 && node == leaders[i] {
+					t.Fatalf("seed %d: %+v is read beside the tablets at %v", seed, one.tablet, reading)
+				}
+				if reading, open[i] = append(reading, node), true; len(open) > maxInTurns {
+					t.Fatalf("seed %d: %d tablets take turns", seed, len(open))
+				}
+				if read[i]++; read[i] == pages {
+					one.at.Section = parts.End
+					delete(open, i)
+				}
 			}
-			node := tablet.Nodes[0]
-			if copied[tablet.Index] || slices.Contains(reading, node) || len(tablet.Nodes) > 1 && node == leaders[tablet.Index] {
-				t.Fatalf("seed %d: a stream gets %+v, beside those at %v", seed, tablet, reading)
-			}
-			copied[tablet.Index], reading = true, append(reading, node)
-		}
-		for range 4 {
-			take("")
-		}
-		for len(reading) > 0 {
 			i := rng.IntN(len(reading))
-			done := reading[i]
+			s.free(reading[i])
 			reading = slices.Delete(reading, i, i+1)
-			take(done)
 		}
-		if len(copied) != len(leaders) {
-			t.Errorf("seed %d: %d of %d tablets are copied", seed, len(copied), len(leaders))
+		if slices.Min(read) != pages || slices.Max(read) != pages {
+			t.Errorf("seed %d: the tablets have had %v turns", seed, read)
 		}
 	}
 }

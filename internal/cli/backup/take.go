@@ -206,7 +206,7 @@ func Policies(ctx context.Context, c *target.Quord) (items []byte, err error) {
 
 // copyTablet copies the snapshot of a tablet, and has it closed. It writes each page while the node reads the next one.
 func (t *taking) copyTablet(ctx context.Context, c *target.Quord, tablet admin.CutTablet) error {
-	s := &stream{taking: t, time: tablet.TimeMillis}
+	s := &stream{taking: t, tablet: tablet}
 	defer s.release()
 	added := make(chan error, 1)
 	added <- nil
@@ -221,11 +221,7 @@ func (t *taking) copyTablet(ctx context.Context, c *target.Quord, tablet admin.C
 	if err := <-added; err != nil {
 		return fmt.Errorf("tablet %d: %w", tablet.Slots[0], err)
 	}
-	if s.hasTurn || len(s.kept) > 0 {
-		return fmt.Errorf("tablet %d: the last part of a key is missing", tablet.Slots[0])
-	}
-	_, err := c.Do(ctx, "QUORD.BACKUP", "CLOSE", t.cut.ID, tablet.Slots[0])
-	return err
+	return s.close(ctx, c)
 }
 
 func (t *taking) addItems(ctx context.Context, items []byte) error {
