@@ -13,13 +13,13 @@ var (
 	FullDisks          = define(six, "A member whose disk fills up gives replicas to members with room, and its weight can be changed while it runs.")
 	CountedReceivers   = define(six, "PUBLISH in a script counts the receivers of a channel that is among its keys, arguments or literals.")
 	RepeatedMessages   = define(six, "A new leader sends the last messages of scripts and transactions again, and each node drops those that it has seen.")
-	LongBitmaps        = define(six, "A bitmap has up to 2³² bits.")
+	LongBitmaps        = define(six, "A bitmap has up to 2³² bits, regardless of `--max-value`, and SETRANGE writes within it. Its empty pieces are left out of the store, backups and the history.")
 	FieldEvents        = define(six, "`notify-keyspace-events` has the classes of Redis 8.8, with events that name the fields of a hash.")
-	ScriptInfo         = define(six, "Scripts can call INFO.")
+	ScriptInfo         = define(six, "Scripts can call INFO. They know SYNC and REPLCONF, and refuse them. Clients may use these in every format.")
 	ChosenVersion      = define(six, "A setting chooses the version of Redis that INFO and HELLO report.")
 	Commands6          = define(six, "LMOVEM, BLMOVEM, SUNIONCARD, SDIFFCARD, and MAXCOUNT and MAXSIZE of XREAD and XREADGROUP work.")
 	Sketches           = define(six, "The commands CF.*, CMS.* and TOPK.* keep cuckoo filters, count-min sketches and top-k lists.")
-	Search6            = define(six, "FT.HYBRID, FT.ALIASLIST, the scorer BM25, more functions in FT.AGGREGATE, and FILTER, SCORE_FIELD and LANGUAGE_FIELD of FT.CREATE work.")
+	Search6            = define(six, "FT.HYBRID, FT.ALIASLIST, and FILTER, SCORE_FIELD and LANGUAGE_FIELD of FT.CREATE work.")
 )
 
 // The rules of format 5.
