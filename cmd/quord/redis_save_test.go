@@ -255,7 +255,7 @@ func TestNoFileLacksALedger(t *testing.T) {
 	}
 }
 
-// A node must not serve its old keys after Redis has gone on from its last save.
+// If Redis has gone on from the last save, a node warns of the newer files, and keeps them.
 func TestRedisGoesOnAfterShutdownSave(t *testing.T) {
 	shorttest.Skip(t, shorttest.Program)
 	const redis = "/usr/bin/redis-server"
@@ -274,8 +274,10 @@ func TestRedisGoesOnAfterShutdownSave(t *testing.T) {
 			f.want("2", "INCR n")
 			f.run("redis-cli -p $PORT shutdown "+shutdown, 0, "")
 			f.must(n.Wait())
-			f.run("redis-server"+args, 1, "move quord-node away")
-			f.run("real-quord serve --dir . --addr 127.0.0.1:$PORT", 2, "to import the newer data")
+			n = f.startUntil("redis-server"+args, "are not loaded")
+			f.want("1", "GET n")
+			f.run("redis-cli -p $PORT shutdown nosave", 0, "")
+			f.must(n.Wait())
 			f.must(os.Rename(filepath.Join(f.dir, "quord-node"), filepath.Join(f.dir, "old")))
 			f.start("redis-server" + args)
 			f.want("2", "GET n")

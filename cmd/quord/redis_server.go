@@ -179,14 +179,14 @@ func (a *app) runStandalone(ctx context.Context, s *redisconf.Settings, out io.W
 		started()
 		standalone.Announce(s, out, log)
 	})
-	if savedAt, complete := dump.Complete(); complete {
-		return errors.Join(err, dir.NoteStop(savedAt))
-	}
 	if err != nil || !dump.OwesSave() {
 		return err
 	}
 	log.Info("clients have written during SHUTDOWN SAVE, so the node saves again")
-	return saveAndExit(ctx, s.Node, dir.Path, dir.SaveAndStop, log)
+	return saveAndExit(ctx, s.Node, dir.Path, func(ctx context.Context, connect func() net.Conn, log *slog.Logger) error {
+		_, err := dir.Save(ctx, connect, log)
+		return err
+	}, log)
 }
 
 // saveAndExit runs the node without clients, until save has written the files of Redis.

@@ -1,7 +1,6 @@
 package standalone
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -64,7 +63,7 @@ func OpenDir(path string, files redisconf.Files) (_ *Dir, err error) {
 	if err == nil {
 		d.RanBefore = node.Exists(d.Path)
 		d.removeDrafts()
-		err = errors.Join(d.claim(), cmp.Or(d.checkNotLeft(), checkNotContinued(d.Path)))
+		err = errors.Join(d.claim(), d.checkNotLeft())
 	}
 	if err == nil {
 		err = syncPath(path)
@@ -190,12 +189,6 @@ func DirForServe(path string, log *slog.Logger) (string, error) {
 	}
 	if files := (redisDir{path: path}).dataFiles(); len(files) > 0 && !node.Exists(path) {
 		log.Warn("the directory has data of Redis, which `quord serve` does not load: `quord import FILE` does", "files", files)
-	}
-	if filepath.Base(path) == nodeDir { // in another directory, a file of this name is not ours
-		if err := checkNotContinued(path); err != nil {
-			return "", err
-		}
-		_ = os.Remove(filepath.Join(path, stoppedFile)) // it is mostly absent, and the node reports a directory that cannot be changed
 	}
 	return path, resume(path)
 }

@@ -14,7 +14,6 @@
 //	quord-node/file-names      the settings that have named the files of Redis at the first start, as one line (namesLine)
 //	quord-node/saved           the mark of the latest save (markFormat); while a save renames files, also those of the files before it
 //	quord-node/left            the listing of the files of a last save for Redis, until the next start
-//	quord-node/stopped         the time and the files of a save that had all writes at a stop (stoppedLine), until the next start
 //
 // The list has a line for each file with data: its quoted name, its size in bytes, and its time of modification in nanoseconds since 1970.
 //

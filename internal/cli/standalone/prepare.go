@@ -41,7 +41,7 @@ func (d *Dir) Prepare(ctx context.Context, s *redisconf.Settings, connect func()
 		err = applySettings(ctx, c, s)
 	}
 	if err == nil {
-		err = errors.Join(os.RemoveAll(filepath.Join(d.Path, leftFile)), os.RemoveAll(filepath.Join(d.Path, stoppedFile)))
+		err = os.RemoveAll(filepath.Join(d.Path, leftFile))
 	}
 	switch {
 	case ctx.Err() != nil:

@@ -65,19 +65,7 @@ func (d *Dir) Leave(ctx context.Context, connect func() net.Conn, log *slog.Logg
 	if old, _ := exists(d.redis.at(d.redis.AOF + keptSuffix)); old { // it is only for a warning
 		log.Warn("go back to Redis 7 or later: Redis 6 ignores the new files, and would start without keys")
 	}
-	if err := d.record(leftFile, d.redis.listing()); err != nil {
-		return err
-	}
-	return os.RemoveAll(filepath.Join(d.Path, stoppedFile))
-}
-
-// SaveAndStop is Save and NoteStop for a node without clients.
-func (d *Dir) SaveAndStop(ctx context.Context, connect func() net.Conn, log *slog.Logger) error {
-	at, err := d.Save(ctx, connect, log)
-	if err != nil {
-		return err
-	}
-	return d.NoteStop(at.Unix())
+	return d.record(leftFile, d.redis.listing())
 }
 
 // syncEvery is the number of bytes after which a draft is synced. A single sync at its end would hold up the node's journal.

@@ -139,13 +139,3 @@ func (d *Dump) OwesSave() bool {
 	d.mu.Unlock()
 	return stopped && d.srv.lastSave().changes > 0
 }
-
-// Complete returns the Unix time of the latest save if that has all writes. Call it when the node has stopped. d may be nil.
-func (d *Dump) Complete() (savedAt int64, ok bool) {
-	if d == nil || d.srv == nil || d.srv.lastSave().changes > 0 {
-		return 0, false
-	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.last.at, d.last.at != 0 && !d.pending
-}
