@@ -114,8 +114,11 @@ func (w *Writer) writeBitmap(ctx context.Context, k *Key) (written bool, err err
 		w.addBitmap(k)
 		return true, w.flushFull(ctx)
 	}
-	if k.Type != String || len(k.Elements[0]) <= usualValue && !isNearlyEmpty(k.Elements[0]) {
+	if k.Type != String || len(k.Elements[0]) <= maxBytes {
 		return false, nil
+	}
+	if whole, err := w.sendsWhole(ctx, k); whole || err != nil {
+		return err != nil, err
 	}
 	part := *k
 	b := BitmapBuilder{Yield: func(build [][]string) error {
@@ -134,10 +137,27 @@ func (w *Writer) writeBitmap(ctx context.Context, k *Key) (written bool, err err
 	return true, b.Flush()
 }
 
+// sendsWhole reports whether a long string is stored by SET, which replaces the key at once, and needs no right to the commands on bits.
+func (w *Writer) sendsWhole(ctx context.Context, k *Key) (bool, error) {
+	r := Reader{Ask: func(ctx context.Context, commands [][]any) ([]any, error) {
+		replies, err := w.Ask(ctx, w.database, commands)
+		return append(replies, nil), err // a dry run gives no replies
+	}}
+	if fits, err := r.isValue(ctx, int64(len(k.Elements[0]))); err != nil || !fits || !isNearlyEmpty(k.Elements[0]) {
+		return fits, err
+	}
+	replies, err := r.Ask(ctx, [][]any{{setBit, k.Name, -1, 0}}) // it fails in any case, but rights are checked first
+	if err != nil {
+		return false, err
+	}
+	refusal := problem(replies[0])
+	return refusal != nil && codeOf(refusal) == "NOPERM", nil
+}
+
 // isNearlyEmpty reports whether a long string is a Bitmap of a single part. That replaces a key at once like SET, and saves the target the zeros.
 func isNearlyEmpty(value string) bool {
 	b := BitmapBuilder{Yield: func([][]string) error { return ErrSkip }}
-	return len(value) > maxBytes && b.Add(0, "", value) == nil
+	return b.Add(0, "", value) == nil
 }
 
 // addBitmap adds the commands that store a part of a Bitmap.
