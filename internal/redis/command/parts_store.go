@@ -95,10 +95,11 @@ func growsVisibly(v eval.View, p *parts.Part) bool {
 	return ok && recorded.Recorder() != nil
 }
 
-// continuesBitmap reports whether a key has the bytes before the span of a part.
+// continuesBitmap reports whether a key has the bytes before the span of a part. Until its last part, the key has an expiry.
 func continuesBitmap(v eval.View, key []byte, p *parts.Part) bool {
 	s, _, _ := longstring.Open(v, key) // it is empty for another type
-	return s.Len() >= p.Span.From
+	r, _ := v.Get(key)
+	return s.Len() >= p.Span.From && (p.Number == 0 || r.ExpireAt != 0)
 }
 
 // shiftExpiries adds milliseconds to the expiries of a key and its fields.

@@ -63,6 +63,8 @@ func TestADenseBitmapLeavesNoGap(t *testing.T) {
 			}
 		}
 		want("-NOPART", stores[1])
+		want(":0", line("setbit k 4294967295 1")) // another writer's key is not continued
+		want("-NOPART", stores[1])
 		want(":1", slices.Concat(stores[:3], stores[1:2])...)
 		want("-NOPART", stores[4])
 		want(visible, line("exists k"))
