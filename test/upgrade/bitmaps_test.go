@@ -21,7 +21,8 @@ func TestAStandbyMustBeRaisedForALongBitmap(t *testing.T) {
 	quord(t, home, source, "set", "history", "1h")
 	today, err := cluster.Binary()
 	must(t, err)
-	startProgram(t, today, "backup", dest, "--follow", "--addr", source.Addr).await(t, " as of ")
+	startProgram(t, today, "backup", dest, "--follow", "--addr", source.Addr)
+	archiveCatchesUp(t, home)
 
 	follower := startProgram(t, today, "standby", "follow", dest, "--discard-writes", "--yes", "--addr", spare.Addr)
 	follower.await(t, "run `quord set format 6`")

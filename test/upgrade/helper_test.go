@@ -132,3 +132,14 @@ func connect(t *testing.T, n *cluster.Node, database int) *redis.Client {
 	t.Cleanup(func() { must(t, c.Close()) })
 	return c
 }
+
+// archiveCatchesUp waits until the archive can restore the present moment.
+func archiveCatchesUp(t *testing.T, c *cluster.Cluster) {
+	t.Helper()
+	now := time.Now().UnixMilli()
+	_, err := c.WaitStatus(step(t, "archiving without a gap"), c.Nodes[0], func(s admin.Status) bool {
+		a := s.Backups.Archive
+		return s.Backups.Latest != nil && a != nil && a.TimeMillis > now && a.GapMillis == 0
+	})
+	must(t, err)
+}

@@ -13,7 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/test/cluster"
 	"github.com/quorddb/quord/test/workload"
 	"github.com/redis/go-redis/v9"
@@ -60,17 +59,6 @@ func archiveDuring(t *testing.T, c *cluster.Cluster, binary, dest string, change
 	archiveCatchesUp(t, c)
 	change()
 	archiveCatchesUp(t, c)
-}
-
-// archiveCatchesUp waits until the archive can restore the present moment.
-func archiveCatchesUp(t *testing.T, c *cluster.Cluster) {
-	t.Helper()
-	now := time.Now().UnixMilli()
-	_, err := c.WaitStatus(step(t, "archiving without a gap"), c.Nodes[0], func(s admin.Status) bool {
-		a := s.Backups.Archive
-		return s.Backups.Latest != nil && a != nil && a.TimeMillis > now && a.GapMillis == 0
-	})
-	must(t, err)
 }
 
 // awaitSameKeys waits until a standby has the standbyKeys of its source.

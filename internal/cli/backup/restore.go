@@ -68,6 +68,9 @@ func (b *Backup) Restore(ctx context.Context, node client.Login, o RestoreOption
 	if err == nil && content.bitmap != "" {
 		err = r.format.Require(format.LongBitmaps, "the bitmap at the "+content.bitmap)
 	}
+	if err == nil && content.sketch != "" {
+		err = r.format.Require(format.Sketches, "the sketch at the "+content.sketch)
+	}
 	if err == nil {
 		err = r.checkRoom(ctx, content)
 	}

@@ -36,8 +36,8 @@ type Content struct {
 	// longestPart is the size of the longest part with the name of its key, which longestKey describes.
 	longestPart int
 	longestKey  string
-	// bitmap describes a key that is a parts.Bitmap, or is empty.
-	bitmap string
+	// bitmap describes a key that is a parts.Bitmap, or is empty. sketch is the same for the types of format.Sketches.
+	bitmap, sketch string
 
 	open     parts.Key   // the key whose next part follows
 	openHead parts.Head  // of its latest part
@@ -179,6 +179,9 @@ func (c *Content) addChosen(k parts.Key, h parts.Head) {
 	c.Keys++
 	if h.Type == parts.Bitmap && c.bitmap == "" {
 		c.bitmap = describe(k)
+	}
+	if h.Type >= parts.Cuckoo && h.Type <= parts.TopK && c.sketch == "" {
+		c.sketch = describe(k)
 	}
 	switch {
 	case hasExpired(h, c.time):

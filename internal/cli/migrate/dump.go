@@ -63,6 +63,9 @@ func importDump(ctx context.Context, from File, to *Target, p *Progress) (err er
 		Library: func(l keycopy.Library) error { return im.store(ctx, item{library: l}) },
 		Dropped: p.dropped.name,
 	})
+	if err == nil && !from.NoIndexes {
+		d.Indexes.Defined, err = to.omitNewer(ctx, d.Indexes.Defined, p)
+	}
 	if err == nil {
 		err = im.store(ctx, item{index: d.Indexes.Defined})
 	}

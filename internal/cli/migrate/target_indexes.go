@@ -71,6 +71,14 @@ func (t *Target) changeIndexes(ctx context.Context, m deployment.Master, present
 			_, changed := outcomes[name] // another master of a Redis Cluster may have passed the change on
 			return changed || !slices.Contains(present.Names, name)
 		})
+	} else { // the target is Quord
+		newer, err := newerIndexes(ctx, m, wanted)
+		if err != nil {
+			return err
+		}
+		for _, name := range newer {
+			outcomes[name] = errNewerOptions
+		}
 	}
 	delete(t.sent, run) // after an error, the outcome of a command is unknown
 	replaced := func(name string) bool { return wanted.Resolve(name) != nil || slices.Contains(dropped, name) }
