@@ -286,7 +286,7 @@ func evalDelIfEq(v eval.View, args [][]byte, out []byte) []byte {
 
 // put stores r, or deletes the key if r has already expired, as Redis does.
 func put(v eval.View, key []byte, r record.Record) {
-	if r.Expired(v.Now()) {
+	if r.ExpireAt != 0 && r.Expired(v.Now()) { // see Set
 		v.Delete(key)
 		return
 	}
