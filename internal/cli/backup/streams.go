@@ -36,7 +36,12 @@ func (s *schedule) next() *stream {
 	}
 	for i, one := range s.left[:min(len(s.left), maxInTurns-len(s.busy))] {
 		nodes := one.tablet.Nodes
-		if free := slices.IndexFunc(nodes[:max(len(nodes)-1, 1)], func(id string) bool { return s.busy[id] == nil }); free >= 0 {
+		if one.stays || len(nodes) == 1 {
+			nodes = nodes[:1]
+		} else {
+			nodes = nodes[:len(nodes)-1]
+		}
+		if free := slices.IndexFunc(nodes, func(id string) bool { return s.busy[id] == nil }); free >= 0 {
 			nodes[0], nodes[free] = nodes[free], nodes[0]
 			s.left, s.busy[nodes[0]] = slices.Delete(s.left, i, i+1), one
 			return one
@@ -123,6 +128,7 @@ type stream struct {
 	*taking
 	tablet  admin.CutTablet
 	at      parts.Cursor // of the next page
+	stays   bool         // a node has failed, so the tablet stays at the one that has answered
 	kept    []byte       // the first parts of a key
 	hasTurn bool         // it holds taking.turn
 }
@@ -132,9 +138,11 @@ func (s *stream) takeTurn(ctx context.Context, c *target.Quord) (err error) {
 	defer s.release()
 	for {
 		var page []byte
+		asked := s.tablet.Nodes[0]
 		if page, s.at, err = s.cut.ReadPage(ctx, c, &s.tablet, s.at, s.Match.Cover()); err == nil {
 			err = s.add(ctx, page)
 		}
+		s.stays = s.stays || s.tablet.Nodes[0] != asked
 		switch {
 		case err != nil:
 			return fmt.Errorf("tablet %d: %w", s.tablet.Slots[0], err)

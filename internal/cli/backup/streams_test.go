@@ -98,3 +98,15 @@ func TestEachTabletIsReadAtAFreeFollower(t *testing.T) {
 		}
 	}
 }
+
+// Each try at a node that hangs would cost a timeout.
+func TestATabletDoesNotReturnToAFailedNode(t *testing.T) {
+	one := &stream{tablet: admin.CutTablet{Nodes: []string{"good", "failed", "other"}}, stays: true}
+	s := schedule{left: []*stream{one}, busy: map[string]*stream{"good": {at: parts.Cursor{Section: parts.End}}}}
+	if s.next() != nil {
+		t.Fatalf("the tablet is read at %s", one.tablet.Nodes[0])
+	}
+	if s.free("good"); s.next() != one {
+		t.Error("the tablet is not read at its node")
+	}
+}
