@@ -253,7 +253,7 @@ var layout = map[string]struct {
 	"internal/cli/target":     {shell, "admin client deployment parts role"},
 	"internal/cli/scratch":    {shell, "eval format keycopy kv parts record request resp search/catalog slot statemachine store tempdir types/json"},
 	"internal/cli/redisfile":  {shell, "bloom command keycopy rdb resp scratch search/catalog search/schema sketch slot types/stream"},
-	"internal/cli/migrate":    {shell, "client deployment keycopy pattern rdb record redisfile role scratch search/catalog target tempdir"},
+	"internal/cli/migrate":    {shell, "client deployment format keycopy pattern rdb record redisfile role scratch search/catalog search/schema target tempdir"},
 	"internal/cli/redisconf":  {shell, "acl auth command config eviction node resp server tuning"},
 	"internal/cli/rdbsave":    {shell, "admin bloom client collection jsondump parts rdb server sketch target types/sparse"},
 	"internal/cli/standalone": {shell, "client config eviction migrate node rdb rdbsave record redisconf redisfile store tempdir"},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -146,12 +147,11 @@ func (w *Writer) sendsWhole(ctx context.Context, k *Key) (bool, error) {
 	if fits, err := r.isValue(ctx, int64(len(k.Elements[0]))); err != nil || !fits || !isNearlyEmpty(k.Elements[0]) {
 		return fits, err
 	}
-	replies, err := r.Ask(ctx, [][]any{{setBit, k.Name, -1, 0}}) // it fails in any case, but rights are checked first
-	if err != nil {
-		return false, err
-	}
-	refusal := problem(replies[0])
-	return refusal != nil && codeOf(refusal) == "NOPERM", nil
+	replies, err := r.Ask(ctx, [][]any{{setBit, k.Name, -1, 0}, {setRange, k.Name, -1, ""}}) // they fail in any case, but rights are checked first
+	return slices.ContainsFunc(replies, func(reply any) bool {
+		refusal := problem(reply)
+		return refusal != nil && codeOf(refusal) == "NOPERM"
+	}), err
 }
 
 // isNearlyEmpty reports whether a long string is a Bitmap of a single part. That replaces a key at once like SET, and saves the target the zeros.

@@ -15,7 +15,7 @@ import (
 
 // An index is dropped before it is replaced. So a copy has to know beforehand whether the target takes the options of the new one.
 
-var errNewerOptions = errors.New("FILTER, SCORE_FIELD and LANGUAGE_FIELD need format 6")
+var errNewerOptions = errors.New("FILTER, SCORE_FIELD and LANGUAGE_FIELD need format 6, and the right to FT.ALIASLIST")
 
 // newerIndexes returns the names of the indexes with these options, if a master may lack them. It tries FT.ALIASLIST, which came with the
 // options and changes nothing.

@@ -247,7 +247,7 @@ type Parts struct {
 	Stream  func(*StreamInfo) bool // after the entries
 	// Expiring takes the members of a set that have an expiry, in milliseconds since 1970.
 	Expiring func(member []byte, at int64) bool
-	// Long takes the next bytes of a string of more than 32 MiB. If it is nil, Element gets the whole string.
+	// Long takes the next bytes of a string of more than 48 MiB. If it is nil, Element gets the whole string.
 	Long func(length, offset int, b []byte) bool
 }
 

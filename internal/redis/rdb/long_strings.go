@@ -8,8 +8,8 @@ import (
 // A string of a file has up to 512 MiB, and is mostly a bitmap then. It is read and written without having all of it in memory.
 
 const (
-	// longString is the length above which a string goes to Parts.Long.
-	longString = 32 << 20
+	// longString is the length above which a string goes to Parts.Long. No node takes a longer one by SET.
+	longString = 48 << 20
 	// These are the bounds of LZF: the length of a literal, and the length and the distance of a reference.
 	maxLiteral, minReference, maxReference, maxDistance = 32, 3, 264, 8 << 10
 )
