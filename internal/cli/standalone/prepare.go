@@ -137,7 +137,7 @@ func keepKeys(ctx context.Context, c *client.Client, s *redisconf.Settings, log 
 	stored := map[string]string{limitName: field("maxmemory"), policyName: field("maxmemory_policy")}
 	used, known := eviction.ParseLimit(field("used_memory_dataset"))
 	unchanged := stored[limitName] == strconv.FormatUint(limit, 10) && strings.EqualFold(stored[policyName], s.Parameters[policyName])
-	if unchanged || known && used <= limit {
+	if unchanged || known && used <= limit && (used > 0 || isEmpty(ctx, c)) { // a node whose disk stalls reports 0
 		return nil
 	}
 	log.Warn("the limit from the settings of the image is not applied, because it would evict keys: to apply it, move it to the command",
