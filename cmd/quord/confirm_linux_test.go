@@ -66,3 +66,16 @@ func TestOnlyATypedCommandAsks(t *testing.T) {
 		}
 	}
 }
+
+// These steps name their cost on a terminal, but neither ask nor wait.
+func TestStepsThatOnlyNameTheirCost(t *testing.T) {
+	f := newFixture(t)
+	f.start(redisServer)
+	f.write("keys.jsonl", "")
+	for verb, cost := range map[string]string{"export keys.jsonl": "replaces keys.jsonl", "ca rotate --finish": "the old authority is dropped"} {
+		out := f.onTerminal("", strings.Fields(f.vars.Replace("real-quord "+verb+" --addr 127.0.0.1:$PORT"))...)
+		if !strings.Contains(out, cost) || strings.Contains(out, "Go on?") || strings.Contains(out, "going on in") {
+			t.Errorf("%s prints:\n%s", verb, out)
+		}
+	}
+}

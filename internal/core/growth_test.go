@@ -39,6 +39,9 @@ func TestTabletsGrowWithNodes(t *testing.T) {
 		if slots := w.nodes[0].Core().Slots(); !slots.Equal(slot.Uniform(want)) {
 			t.Errorf("%d nodes have %d tablets, want %d of the same size", len(w.nodes), slots.Len(), want)
 		}
+		if !strings.Contains(w.Recent(10_000), "further nodes need a share of the data") {
+			t.Error("the log does not name the reason for the splits")
+		}
 	}
 	load.Stop()
 	load.Check()

@@ -92,7 +92,7 @@ func (p *tap) take() (text string) {
 func TestTheCommandsOfEachCopy(t *testing.T) {
 	t.Parallel()
 	ctx := within(t, 4*time.Minute, "the copies")
-	source, spare := newSite(t), newSite(t)
+	source, spare := newSite(t), newSite(t, "--request-timeout", "15s") // a retry would add commands
 	source.do(ctx, t, "SET a 1", "RPUSH l x", "ACL SETUSER shop on >secret", "QUORD.KEYSPACE SET PREFIX c: MAXMEMORY 1gb", "FT.CREATE i SCHEMA f TAG")
 	must(t, source.db.FunctionLoad(ctx, "#!lua name=l\nredis.register_function('f', function() return 1 end)").Err())
 	source.archive(ctx, t)

@@ -257,6 +257,9 @@ func TestPebblesCompactionsGiveUp(t *testing.T) {
 	d.reopen() // the old tables are gone afterwards, so no room appears later
 	d.filler.Store(d.free() - 900<<10)
 	d.await("a compaction that gives up", func() bool {
+		if d.free() < 300<<10 { // further checkpoints might fill the disk themselves
+			return d.HasGivenUp()
+		}
 		for i := range 10 {
 			d.set(fmt.Sprint("key", i*111), 1)
 		}
