@@ -118,7 +118,7 @@ var layout = map[string]struct {
 	"internal/redis/search/exchange":  {pure, "codec resp"},
 	"internal/redis/command":          {pure, "acl codec collection eval eviction format ledger longstring lua parts quota rdb record resp role script search/catalog search/schema slot types/bf types/cf types/cms types/hash types/json types/list types/set types/str types/stream types/topk types/zset watch"},
 	"internal/redis/command/memview":  {pure, "collection command eval format record script slot"},
-	"internal/redis/command/manual":   {pure, "command eval"},
+	"internal/redis/command/manual":   {pure, "command eval format"},
 	"internal/redis/command/gen":      {pure, "hyperloglog rdb resp"},
 	"internal/redis/hint":             {pure, "codec command eval ident record request resp role slot"},
 	"internal/redis/request":          {pure, "command eval"},

@@ -38,10 +38,18 @@ type Informed interface {
 	InfoSettings() *InfoSettings
 }
 
-// lacksInfo reports whether a script calls INFO in a format without it.
-func lacksInfo(v eval.View, s *eval.Spec) bool {
-	return s.Name == "info" && s.Container == nil && !formatOfScripts(v).Has(format.ScriptInfo)
+// InScripts returns a command as the scripts of a format see it. Only they evaluate INFO, so its row of the table has no evaluation.
+// s may be nil.
+func InScripts(s *eval.Spec, f format.Number) *eval.Spec {
+	if !isInfo(s) || !f.Has(format.ScriptInfo) {
+		return s
+	}
+	evaluated := *s
+	evaluated.Inside = evalInfo
+	return &evaluated
 }
+
+func isInfo(s *eval.Spec) bool { return s != nil && s.Name == "info" && s.Container == nil }
 
 // The work of INFO, and of each of its arguments.
 const infoWork, sectionWork = 1000, 100

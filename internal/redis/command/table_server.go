@@ -199,7 +199,7 @@ var serverCommands = []eval.Spec{
 	},
 	{
 		Name: "info", Summary: "Describes this node and its cluster.", Since: "1.0.0", Complexity: eval.Constant,
-		Arity: -1, Flags: always, Categories: eval.DangerousCategory, Inside: evalInfo,
+		Arity: -1, Flags: always, Categories: eval.DangerousCategory,
 		Tips:      []string{"nondeterministic_output", "request_policy:all_shards", "response_policy:special"},
 		Arguments: []eval.Argument{{Name: "section", Type: "string", Optional: true, Multiple: true}},
 	},

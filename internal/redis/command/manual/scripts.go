@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
 )
@@ -11,7 +12,9 @@ import (
 // writeMissingInScripts lists the commands that Valkey allows in scripts, and that a tablet cannot evaluate.
 func writeMissingInScripts(b *strings.Builder) {
 	var names []string
-	lacks := func(s *eval.Spec) bool { return s.Flags&eval.NoScript == 0 && s.Eval == nil && s.Inside == nil }
+	lacks := func(s *eval.Spec) bool {
+		return s.Flags&eval.NoScript == 0 && command.InScripts(s, format.Newest).Evaluation() == nil
+	}
 	for _, s := range command.List() {
 		switch {
 		case s.Group == "module":
