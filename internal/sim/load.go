@@ -421,6 +421,11 @@ func (l *Load) judge(k *keyHistory, o *op, q *Call, i int) {
 			o.void, o.ret, o.reply = true, l.w.now, "left out"
 			return
 		}
+		if l.mayLackRoom && write && strings.HasPrefix(reply, "-OOM") { // a script is refused at its first write, so it must have no effect
+			l.Refused++
+			o.void, o.ret, o.reply = true, l.w.now, "OOM"
+			return
+		}
 		o.known, o.ret, o.reply = true, l.w.now, reply
 		if q.copies > 0 {
 			l.checkCopies(k, o, q.copies, q.req.Tablet)

@@ -84,6 +84,17 @@ func TestWorlds(t *testing.T) {
 	}
 }
 
+// A script that a low disk refuses changes no sketch.
+func TestSketchesOnALowDisk(t *testing.T) {
+	short.Skip(t, short.Size)
+	opts := Options{Config: Config{Seed: 900122, Quiet: true}, Nodes: 6, Length: time.Minute, Mix: newMix(t, "swarm,low,names")}
+	opts.Zones, opts.Collections = 3, true
+	res := newRun(t, opts)
+	if len(res.Violations) > 0 || res.Faults["low"] == 0 {
+		t.Errorf("%v\nfaults: %v", res.Violations, res.Faults)
+	}
+}
+
 // A disk with unreadable records costs no reply and no node, because other replicas have the data.
 func TestBadSectors(t *testing.T) {
 	short.Skip(t, short.Size)
