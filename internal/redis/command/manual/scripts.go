@@ -13,7 +13,7 @@ import (
 func writeMissingInScripts(b *strings.Builder) {
 	var names []string
 	lacks := func(s *eval.Spec) bool {
-		return s.Flags&eval.NoScript == 0 && command.InScripts(s, format.Newest).Evaluation() == nil
+		return s.Flags&eval.NoScript == 0 && command.InScripts(s, format.ScriptInfo.Since).Evaluation() == nil
 	}
 	for _, s := range command.List() {
 		switch {
