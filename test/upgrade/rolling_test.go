@@ -94,8 +94,8 @@ func rollOut(t *testing.T, from release) {
 	if from.format >= 3 {
 		r.awaitDivided(true)
 	}
-	quord(t, c, c.Nodes[1], "keyspace", "set", "ledger:", "--together") // moves keys of both releases, which the load still writes
-	quord(t, c, c.Nodes[1], "keyspace", "set", "count:", "--together")
+	r.keepTogether(c.Nodes[1], "ledger:") // moves keys of both releases, which the load still writes
+	r.keepTogether(c.Nodes[1], "count:")
 	wantSearch(t, c.Nodes[2])
 	r.awaitNextStep("")
 	if ca := quord(t, c, c.Nodes[2], "ca"); !strings.Contains(ca, "BEGIN CERTIFICATE") {
@@ -269,6 +269,19 @@ func (r *rollout) wantNoDivergence() {
 		must(r.T, err)
 		if !bytes.Contains(page, []byte("\nquord_replicas_diverged_total 0\n")) || n.Broken() != "" {
 			r.Fatalf("quord_replicas_diverged_total of %s is not 0, or its log says %q", n.Name, n.Broken())
+		}
+	}
+}
+
+// keepTogether moves the keys of a prefix together. It has to try again if the cluster learns another prefix meanwhile.
+func (r *rollout) keepTogether(n *cluster.Node, prefix string) {
+	r.Helper()
+	ctx := step(r.T, "moving "+prefix)
+	for {
+		err := r.c.Do(ctx, n, "keyspace", "set", prefix, "--together")
+		if err == nil || !strings.Contains(err.Error(), "the keyspaces have changed") {
+			must(r.T, err)
+			return
 		}
 	}
 }
