@@ -130,7 +130,7 @@ type stream struct {
 	at      parts.Cursor // of the next page
 	stays   bool         // a node has failed, so the tablet stays at the one that has answered
 	kept    []byte       // the first parts of a key
-	hasTurn bool         // it holds taking.turn
+	hasLock bool         // the stream holds taking.filesLock
 }
 
 // takeTurn copies a page, and further ones while the stream keeps the others waiting, or keeps much of a key back.
@@ -148,7 +148,7 @@ func (s *stream) takeTurn(ctx context.Context, c *target.Quord) (err error) {
 			return fmt.Errorf("tablet %d: %w", s.tablet.Slots[0], err)
 		case s.at.Section == parts.End:
 			return s.close(ctx, c)
-		case !s.hasTurn && len(s.kept) <= parts.Size:
+		case !s.hasLock && len(s.kept) <= parts.Size:
 			s.kept = append([]byte(nil), s.kept...) // frees the page
 			return nil
 		}
@@ -157,7 +157,7 @@ func (s *stream) takeTurn(ctx context.Context, c *target.Quord) (err error) {
 
 // close closes the snapshots of a tablet after its last page.
 func (s *stream) close(ctx context.Context, c *target.Quord) error {
-	if s.hasTurn || len(s.kept) > 0 {
+	if s.hasLock || len(s.kept) > 0 {
 		return fmt.Errorf("tablet %d: the last part of a key is missing", s.tablet.Slots[0])
 	}
 	_, err := c.Do(ctx, "QUORD.BACKUP", "CLOSE", s.cut.ID, s.tablet.Slots[0])
@@ -169,13 +169,13 @@ func (s *stream) add(ctx context.Context, page []byte) error {
 	if err != nil {
 		return err
 	}
-	if whole == 0 && !s.hasTurn && len(s.kept)+len(page) <= chunkSize {
+	if whole == 0 && !s.hasLock && len(s.kept)+len(page) <= chunkSize {
 		s.kept = append(s.kept, page...)
 		return nil
 	}
-	if !s.hasTurn {
-		s.turn.Lock()
-		s.hasTurn = true
+	if !s.hasLock {
+		s.filesLock.Lock()
+		s.hasLock = true
 	}
 	if s.latest != s { // a restore begins a new pipeline at each time
 		s.latest, s.files.time, s.files.noted = s, s.tablet.TimeMillis, 0
@@ -194,9 +194,9 @@ func (s *stream) add(ctx context.Context, page []byte) error {
 }
 
 func (s *stream) release() {
-	if s.hasTurn {
-		s.hasTurn = false
-		s.turn.Unlock()
+	if s.hasLock {
+		s.hasLock = false
+		s.filesLock.Unlock()
 	}
 }
 

@@ -105,11 +105,11 @@ type taking struct {
 	cluster *target.Quord
 	cut     *target.Cut
 
-	turn    sync.Mutex
-	latest  *stream // has added the latest items
-	files   *writer
-	meter   *meter
-	scripts map[[sha256.Size]byte]bool // that the backup has; many tablets keep the same one
+	filesLock sync.Mutex
+	latest    *stream // has added the latest items
+	files     *writer
+	meter     *meter
+	scripts   map[[sha256.Size]byte]bool // that the backup has; many tablets keep the same one
 }
 
 // run makes a cut and copies it. After an error it deletes the files.
