@@ -111,7 +111,7 @@ var layout = map[string]struct {
 	"internal/redis/search/text":      {pure, "search/schema"},
 	"internal/redis/search/query":     {pure, "geo search/schema search/text"},
 	"internal/redis/search/scan":      {pure, ""},
-	"internal/redis/search/aggregate": {pure, "geo resp"},
+	"internal/redis/search/aggregate": {pure, "geo lua/elementary resp"},
 	"internal/redis/search/shard":     {pure, "geo lua/elementary search/query search/scan search/schema search/text"},
 	"internal/redis/search/document":  {pure, "collection eval geo jsondoc jsonpath jsontext record search/aggregate search/schema search/shard"},
 	"internal/redis/search/ft":        {pure, "codec eval jsontext record resp search/aggregate search/catalog search/document search/query search/scan search/schema search/shard"},

@@ -104,3 +104,17 @@ func BenchmarkPow(b *testing.B) {
 		Pow(1.5, 12.3)
 	}
 }
+
+func TestLog2(t *testing.T) {
+	for n := -1074; n < 1024; n++ {
+		if got := Log2(math.Ldexp(1, n)); got != float64(n) {
+			t.Errorf("Log2(2^%d) = %v", n, got)
+		}
+	}
+	if got := Log2(10); got != math.Ln10/math.Ln2 {
+		t.Errorf("Log2(10) = %v", got)
+	}
+	if zero, negative := Log2(0), Log2(-1); !math.IsInf(zero, -1) || !math.IsNaN(negative) {
+		t.Errorf("Log2(0) = %v, Log2(-1) = %v", zero, negative)
+	}
+}

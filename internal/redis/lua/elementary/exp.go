@@ -74,6 +74,14 @@ func Log10(x float64) float64 {
 	return log(x).over(ln10).value()
 }
 
+// Log2 returns the logarithm to the base 2.
+func Log2(x float64) float64 {
+	if y, special := logOfSpecial(x); special {
+		return y
+	}
+	return log(x).over(ln2).value()
+}
+
 func logOfSpecial(x float64) (y float64, special bool) {
 	switch {
 	case x != x || x < 0:

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/quorddb/quord/internal/redis/lua/elementary"
 )
 
 var (
@@ -243,7 +245,7 @@ func drawTerm(t *rapid.T, depth int) term {
 		{"*", x * y, 5},
 		{"/", x / y, 5},
 		{"%", math.Mod(x, y), 5},
-		{"^", math.Pow(x, y), 6},
+		{"^", elementary.Pow(x, y), 6},
 	}).Draw(t, "operator")
 	if a.level < op.level || a.level == op.level && (op.level == 3 || op.level == 6) {
 		a.source = "(" + a.source + ")"

@@ -4,6 +4,8 @@ import (
 	"math"
 	"strings"
 	"time"
+
+	"github.com/quorddb/quord/internal/redis/lua/elementary"
 )
 
 // constants are the words that stand for a value in an expression.
@@ -34,10 +36,10 @@ var functions = byName(
 	caseFunction,
 	numeric("abs", math.Abs),
 	numeric("ceil", math.Ceil),
-	numeric("exp", math.Exp),
+	numeric("exp", elementary.Exp),
 	numeric("floor", math.Floor),
-	numeric("log", math.Log),
-	numeric("log2", math.Log2),
+	numeric("log", elementary.Log),
+	numeric("log2", elementary.Log2),
 	numeric("sqrt", math.Sqrt),
 	changeCase("lower", 'A'),
 	changeCase("upper", 'a'),

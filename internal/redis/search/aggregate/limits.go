@@ -20,7 +20,7 @@ const (
 // The bounds of a run.
 const (
 	// maxWork bounds the work of a run to about ten seconds. The unit is one operand of an expression, one comparison of a sort, or
-	// one value that a step handles. A million rows can have 268 each.
+	// one value that a step handles. A million rows can have 268 each. A run that consists of logarithms takes twenty times as long.
 	maxWork = 1 << 28
 	// bytesPerWork bytes of a string count as one unit of work.
 	bytesPerWork = 16
