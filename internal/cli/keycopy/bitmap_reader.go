@@ -43,25 +43,29 @@ func (r *Reader) measureStrings(ctx context.Context, all []found) error {
 }
 
 // isValue reports whether a string of some length is read by GET. That holds for all that SET can store in a cluster, so these are
-// read at one moment, and are one line of an export.
+// read at one moment, and are one line of an export. A server that does not tell its bound counts as one with the highest.
 func (r *Reader) isValue(ctx context.Context, length int64) (bool, error) {
-	if length <= usualValue || length > longestValue {
+	if length <= usualValue || length > longestValue || r.noLongGet {
 		return length <= usualValue, nil
 	}
-	replies, err := r.Ask(ctx, [][]any{{"CONFIG", "GET", "proto-max-bulk-len"}})
+	ask := r.Target
+	if ask == nil {
+		ask = r.Ask
+	}
+	replies, err := ask(ctx, [][]any{{"CONFIG", "GET", "proto-max-bulk-len"}})
 	if err != nil {
 		return false, err
 	}
 	pair, _ := texts(replies[0]) // the server may lack the command, or forbid it
 	if len(pair) != 2 {
-		return false, nil
+		return true, nil
 	}
 	most, err := strconv.ParseInt(pair[1], 10, 64)
-	return err == nil && length <= most, nil
+	return err != nil || length <= most, nil
 }
 
-// hasGrown reports whether Quord refuses a GET because the string has become a long bitmap since it was measured.
-func hasGrown(err error) bool {
+// isTooLongForGet reports whether Quord refuses a GET because the string is a long bitmap. It may have grown since it was measured.
+func isTooLongForGet(err error) bool {
 	return isRefusal(err) && strings.HasSuffix(err.Error(), "with GETRANGE")
 }
 

@@ -17,6 +17,7 @@ func TestAStringThatSETTakesIsNotDivided(t *testing.T) {
 	}{
 		{"a raised bound", long, []any{"proto-max-bulk-len", "50331648"}, true},
 		{"the usual bound", long, []any{"proto-max-bulk-len", "33554432"}, false},
+		{"no right to CONFIG", long, ReplyError("NOPERM no permissions"), true},
 		{"zeros", empty, ReplyError("ERR bit offset is not an integer or out of range"), false},
 		{"zeros without the right to SETBIT", empty, ReplyError("NOPERM no permissions"), true},
 	} {
@@ -35,6 +36,46 @@ func TestAStringThatSETTakesIsNotDivided(t *testing.T) {
 		}
 		if err != nil || slices.Contains(names, "SET") != test.whole || slices.Contains(names, "MULTI") == test.whole {
 			t.Errorf("%s: the pipelines begin with %v: %v", test.name, names, err)
+		}
+	}
+}
+
+// serverWithLongString has a string of 40 MiB of zeros. It gives these replies to CONFIG GET and to GET.
+func serverWithLongString(config, get any) Ask {
+	answers := map[any]any{
+		"TYPE": "string", "PEXPIRETIME": int64(-1), "MEMORY": int64(100), "STRLEN": int64(40 << 20), "CONFIG": config, "GET": get,
+		"GETRANGE": string(make([]byte, minWindow)), "BITPOS": int64(-1),
+	}
+	return func(_ context.Context, commands [][]any) (replies []any, _ error) {
+		for _, c := range commands {
+			replies = append(replies, answers[c[0]])
+		}
+		return replies, nil
+	}
+}
+
+func TestAStringThatSETTakesIsReadAtOnce(t *testing.T) {
+	usual, raised := []any{"proto-max-bulk-len", "33554432"}, []any{"proto-max-bulk-len", "50331648"}
+	unknown, value := ReplyError("ERR unknown command 'CONFIG'"), string(make([]byte, 40<<20))
+	for _, test := range []struct {
+		name           string
+		source, target Ask
+		want           Type
+	}{
+		{"the usual bound", serverWithLongString(usual, value), nil, Bitmap},
+		{"no CONFIG", serverWithLongString(unknown, value), nil, String},
+		{"no CONFIG and little memory", serverWithLongString(unknown, ReplyError("ERR read it in parts with GETRANGE")), nil, Bitmap},
+		{"a standby", serverWithLongString(unknown, value), serverWithLongString(usual, nil), Bitmap},
+		{"a standby with a raised bound", serverWithLongString(unknown, value), serverWithLongString(raised, nil), String},
+	} {
+		var got []Type
+		r := Reader{Ask: test.source, Target: test.target}
+		err := r.readAll(t.Context(), []string{"k"}, func(k *Key) error {
+			got = append(got, k.Type)
+			return nil
+		})
+		if err != nil || !slices.Equal(got, []Type{test.want}) {
+			t.Errorf("%s: got %v, %v; want a %s", test.name, got, err, test.want)
 		}
 	}
 }

@@ -31,9 +31,12 @@ type Reader struct {
 	Now func() int64
 	// Properties, if not nil, learns of the properties that the keys lose.
 	Properties *Properties
+	// Target, if not nil, asks the server that gets the keys. Its bound then decides which strings are read as a Bitmap.
+	Target Ask
 
 	noFieldExpiry bool // the server has no HPEXPIRETIME
 	noExpireTime  bool // the server has no PEXPIRETIME
+	noLongGet     bool // the server has refused the GET of a string above usualValue
 }
 
 // ErrSkip is returned by the function that takes the keys of a Reader, to leave out the other parts of a key.
@@ -212,7 +215,8 @@ func (r *Reader) readBatch(ctx context.Context, batch []found, yield func(*Key) 
 		if reply, err = r.askFewer(ctx, f, reply); err != nil {
 			return nil, err
 		}
-		if problem, ok := reply.(error); ok && (isWrongType(problem) || hasGrown(problem)) {
+		if problem, ok := reply.(error); ok && (isWrongType(problem) || isTooLongForGet(problem)) {
+			r.noLongGet = r.noLongGet || isTooLongForGet(problem) && f.bytes > usualValue
 			changed = append(changed, f.key.Name)
 			continue
 		}

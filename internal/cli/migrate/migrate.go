@@ -273,9 +273,11 @@ func (m *Migration) differ(database int) *keycopy.Differ {
 }
 
 func (m *Migration) differFrom(from keycopy.Ask, database int) *keycopy.Differ {
+	source := sourceReader(from, database, m.p)
+	source.Target = m.to.In(m.to.place(database))
 	return &keycopy.Differ{
-		From:    sourceReader(from, database, m.p),
-		To:      reader(m.to.In(m.to.place(database)), database),
+		From:    source,
+		To:      reader(source.Target, database),
 		Writer:  m.writer,
 		Copied:  m.copied,
 		Same:    func() { m.p.Same++ },
