@@ -45,7 +45,7 @@ func (r *Reader) measureStrings(ctx context.Context, all []found) error {
 // isValue reports whether a string of some length is read by GET. That holds for all that SET can store in a cluster, so these are
 // read at one moment, and are one line of an export. A server that does not tell its bound counts as one with the highest.
 func (r *Reader) isValue(ctx context.Context, length int64) (bool, error) {
-	if length <= usualValue || length > longestValue || r.noLongGet {
+	if length <= usualValue || length > longestValue || r.NoLongGet {
 		return length <= usualValue, nil
 	}
 	ask := r.Target

@@ -33,10 +33,11 @@ type Reader struct {
 	Properties *Properties
 	// Target, if not nil, asks the server that gets the keys. Its bound then decides which strings are read as a Bitmap.
 	Target Ask
+	// NoLongGet makes each string above 32 MiB a Bitmap. The reader sets it when the server refuses the GET of such a string.
+	NoLongGet bool
 
 	noFieldExpiry bool // the server has no HPEXPIRETIME
 	noExpireTime  bool // the server has no PEXPIRETIME
-	noLongGet     bool // the server has refused the GET of a string above usualValue
 }
 
 // ErrSkip is returned by the function that takes the keys of a Reader, to leave out the other parts of a key.
@@ -216,7 +217,7 @@ func (r *Reader) readBatch(ctx context.Context, batch []found, yield func(*Key) 
 			return nil, err
 		}
 		if problem, ok := reply.(error); ok && (isWrongType(problem) || isTooLongForGet(problem)) {
-			r.noLongGet = r.noLongGet || isTooLongForGet(problem) && f.bytes > usualValue
+			r.NoLongGet = r.NoLongGet || isTooLongForGet(problem) && f.bytes > usualValue
 			changed = append(changed, f.key.Name)
 			continue
 		}

@@ -29,7 +29,7 @@ func (v *value) long(length, offset int, b []byte) bool {
 // writeBitmap writes the bitmap that begins with a part. The file needs its bytes twice, so it reads them itself, and returns
 // keycopy.ErrSkip if it succeeds.
 func (w *Writer) writeBitmap(ctx context.Context, f *rdb.FileWriter, key rdb.Record, first *keycopy.Key) (err error) {
-	reader := keycopy.Reader{Ask: w.keys.in(first.Database), Database: first.Database}
+	reader := keycopy.Reader{Ask: w.keys.in(first.Database), Database: first.Database, NoLongGet: true}
 	reader.Names = func(_ context.Context, yield func([]string) error) error { return yield([]string{first.Name}) }
 	length, _ := keycopy.RunOf(first.Build[0])
 	f.Bitmap(key, length, func(yield func(int, []byte) bool) {

@@ -25,11 +25,22 @@ func ask(t *testing.T, r server, lines ...string) (replies string) {
 	return replies
 }
 
-// newBitmap returns a server with a bitmap of several parts, which ends with zeros.
+// newBitmap returns a server with a bitmap of several parts, which ends with zeros. It is read like a cluster with the default --max-value.
 func newBitmap(t *testing.T) server {
 	r := newServer(t)
+	r.noLongGet = true
 	ask(t, r, "SETBIT k 280000000 0", "SETBIT k 270000001 1", "SETRANGE k 999999 "+strings.Repeat("12\x00\xff567", 50_000), "PEXPIREAT k 4000000000000")
 	return r
+}
+
+// withUsualBound asks a server, but answers CONFIG GET like a cluster with the default --max-value.
+func withUsualBound(r server) keycopy.Ask {
+	return func(ctx context.Context, commands [][]any) ([]any, error) {
+		if len(commands) == 1 && commands[0][0] == "CONFIG" {
+			return []any{[]any{"proto-max-bulk-len", "33554432"}}, nil
+		}
+		return r.in(0)(ctx, commands)
+	}
 }
 
 func wantSameBitmaps(t *testing.T, after string, from, to server) {
@@ -45,6 +56,9 @@ func wantSameBitmaps(t *testing.T, after string, from, to server) {
 
 func TestABitmapPassesThroughFiles(t *testing.T) {
 	ctx, from, to := t.Context(), newBitmap(t), newServer(t)
+	to.writer.Ask = func(ctx context.Context, _ int, commands [][]any) ([]any, error) {
+		return withUsualBound(to)(ctx, commands)
+	}
 	w, err := NewWriter()
 	if err != nil {
 		t.Fatal(err)
@@ -106,7 +120,8 @@ func TestACopyFollowsABitmap(t *testing.T) {
 	} {
 		ask(t, from, c.change)
 		sent = 0
-		d := keycopy.Differ{From: &keycopy.Reader{Ask: from.in(0)}, To: &keycopy.Reader{Ask: to.in(0)}, Writer: &to.writer, Same: func() {}}
+		target := withUsualBound(to)
+		d := keycopy.Differ{From: &keycopy.Reader{Ask: from.in(0), Target: target}, To: &keycopy.Reader{Ask: target}, Writer: &to.writer, Same: func() {}}
 		d.From.Names = func(_ context.Context, yield func([]string) error) error { return yield([]string{"k"}) }
 		err := errors.Join(d.From.Each(t.Context(), func(k *keycopy.Key) error { return d.Add(t.Context(), k) }), d.Flush(t.Context()))
 		if err != nil || sent > c.most {

@@ -38,6 +38,8 @@ type replay struct {
 	dump     *Dump // gets the indexes; nil for a Writer
 	now      int64 // the time of loading, in milliseconds since 1970
 	scripted bool  // a script has run
+
+	noLongGet bool // see keycopy.Reader
 }
 
 type name struct {
@@ -395,7 +397,7 @@ func (r *replay) count(ctx context.Context) (databases map[int]bool, keys int64,
 // each passes the keys and libraries of the server to a visitor.
 func (r *replay) each(ctx context.Context, v Visitor) error {
 	for database := range scratch.Databases {
-		reader := keycopy.Reader{Ask: r.in(database), Database: database}
+		reader := keycopy.Reader{Ask: r.in(database), Database: database, NoLongGet: r.noLongGet}
 		err := reader.Each(ctx, func(k *keycopy.Key) error {
 			if r.refused[name{database, k.Name}] != nil {
 				return keycopy.ErrSkip

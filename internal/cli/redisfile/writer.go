@@ -55,6 +55,7 @@ func (w *Writer) Finish(ctx context.Context, out io.Writer, refused func(*keycop
 	for _, l := range w.libraries {
 		f.Library([]byte(l.Code))
 	}
+	w.keys.noLongGet = true // the zeros of a bitmap then take no memory, and are compressed in the file
 	err := w.keys.each(ctx, Visitor{Key: func(k *keycopy.Key) error {
 		if k.Refused != nil {
 			return refused(k)
