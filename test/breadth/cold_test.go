@@ -71,16 +71,13 @@ func (w *coldWalk) forget() (waited []string) {
 	return waited
 }
 
-// The walk with cold data: no command makes the worker of a leader or a follower wait for a record or a page. Otherwise it is as slow as
-// one thread can read, and holds up all other keys of the node.
-func TestTheWalkWithColdData(t *testing.T) {
-	short.Skip(t, short.Size)
+func newColdWalk(t *testing.T) *coldWalk {
 	w := &coldWalk{t: t, stores: map[*sim.Machine]*sim.ColdStore{}}
 	w.World = sim.New(sim.Config{Seed: 1, Tablets: 1, Quiet: true, Unchecked: true, Adjust: func(m *sim.Machine, cfg *core.Config) {
 		w.stores[m] = &sim.ColdStore{Store: cfg.Store}
 		cfg.Store, cfg.PageBytes = w.stores[m], 1
 	}})
-	defer w.Close()
+	t.Cleanup(w.Close)
 	first := w.Found()
 	w.Add().Join(first)
 	if w.Run(time.Minute); w.Unsettled() != "" {
@@ -88,6 +85,14 @@ func TestTheWalkWithColdData(t *testing.T) {
 	}
 	w.values = values{random: rand.New(rand.NewPCG(1, 1)), letters: letters()}
 	w.values.numbers[newNumber] = maxRepeats
+	return w
+}
+
+// The walk with cold data: no command makes the worker of a leader or a follower wait for a record or a page. Otherwise it is as slow as
+// one thread can read, and holds up all other keys of the node.
+func TestTheWalkWithColdData(t *testing.T) {
+	short.Skip(t, short.Size)
+	w := newColdWalk(t)
 	nothing := func() {}
 	w.run("HSET "+sim.Largest+" 2000( field% <100B> )", nothing)
 	for _, set := range walk(1, 1000, 1) {
@@ -105,6 +110,23 @@ func TestTheWalkWithColdData(t *testing.T) {
 			if forget(); len(waits) > 0 != slowWhenCold.MatchString(l.name) {
 				t.Errorf("%s: the workers have waited for the disk at %d keys, such as %q", l.name, len(waits), waits[:min(len(waits), 1)])
 			}
+		}
+	}
+}
+
+// The same holds for long bitmaps. The walk has none, because Redis would need 512 MiB for each.
+func TestLongBitmapsWithColdData(t *testing.T) {
+	w, nothing := newColdWalk(t), func() {}
+	w.run("SETBIT a<k> 4294967295 1 ; SETRANGE a<k> 500000000 <5000B> ; SETBIT b<k> 7 1", nothing)
+	w.forget()
+	for _, operation := range []string{
+		"GETBIT a<k> 4000000000", "SETBIT a<k> 4000000000 1", "SETBIT a<k> 3000000000 1", "SETBIT a<k> 3000000000 0", "SETBIT b<k> 4294967295 1",
+		"BITFIELD a<k> INCRBY u8 #500000000 1 SET u8 #400000000 1", "BITFIELD_RO a<k> GET u8 #500000000",
+		"SETRANGE a<k> 500001000 <3000B>", "GETRANGE a<k> 499990000 500010000", "BITCOUNT a<k>", "BITPOS a<k> 1", "COPY a<k> c<k>", "DEL a<k>",
+	} {
+		w.run(operation, nothing)
+		if waits := w.forget(); len(waits) > 0 {
+			t.Errorf("%s: the workers have waited for the disk at %q", operation, waits)
 		}
 	}
 }
