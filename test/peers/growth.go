@@ -285,8 +285,8 @@ func writeGrowth(out io.Writer, o options, r *results) {
 	if o.cores > 0 {
 		capped = fmt.Sprint("each node capped to ", o.cores, " core")
 	}
-	fmt.Fprintf(out, "%s. GOMAXPROCS=1, %s, %d connections or jobs under way for each node, values of %d B, %d keys. A measurement lasts at least %s, and %d operations for each connection or job.\n\n",
-		machine(), capped, o.each, o.size, o.keys, o.duration, leastRounds)
+	fmt.Fprintf(out, "%s. GOMAXPROCS=1, %s, %d connections or jobs under way for each node, values of %d B, %d keys. A measurement lasts at least %s, and %d operations for each connection or job. Median of %d rounds.\n\n",
+		machine(), capped, o.each, o.size, o.keys, o.duration, leastRounds, o.rounds)
 	fmt.Fprintln(out, "| operations for a CPU second of the busiest node | 3 nodes | 12 nodes | multiple | tablets | requests between nodes for each | log entries for each | failed during the growth | wanted | |")
 	fmt.Fprintln(out, "|---|--:|--:|--:|--:|--:|--:|--:|--:|---|")
 	for _, row := range slices.Concat(growthRows, acrossRows()) {

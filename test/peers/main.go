@@ -123,7 +123,7 @@ func run(ctx context.Context, o options) error {
 	measured := map[string]*results{}
 	for _, g := range chosen {
 		o := o
-		if slices.Contains([]string{"growth", "across", "syncs", "copies", "archive", "failover", "distance", "changes", "hash"}, g.name) {
+		if slices.Contains([]string{"syncs", "copies", "archive", "failover", "distance", "changes", "hash"}, g.name) {
 			o.rounds, o.duration = 1, o.duration*time.Duration(o.rounds)
 		}
 		o.collections = g.name == "collections"

@@ -64,6 +64,7 @@ var settings = []setting{
 		[]figure{{nothing, "us of CPU a second", func(m measurement) float64 { return m.idleCPU }, true}},
 	},
 	{"warm data", func(_ options, q *quord) system { return q }, rates(load{"GET", 1}, load{"GET", 16}, load{"SET", 1}, load{"SET", 16})},
+	{"three nodes", func(_ options, q *quord) system { q.nodes = 3; return q }, rates(load{"GET", 1}, load{"GET", 16}, load{"SET", 1}, load{"SET", 16})},
 	{"BullMQ", func(_ options, q *quord) system { return driven{q, &q.resp, bullMQ{}} }, rates(jobLoads...)},
 	{
 		"syncs of 2 ms", func(_ options, q *quord) system { q.syncDelay = 2 * time.Millisecond; return writtenNode{q} },
