@@ -39,9 +39,7 @@ func (c *session) planExec(b *batch, k *call) {
 	}
 	c.rights.recheck(t.queue)
 	if needsCheck(c, t.queue) {
-		noLoop := b.caching
-		k = c.finishEarlier(b)
-		b.caching = noLoop
+		k = c.finishBeforeExec(b)
 		if err := checkQueuedChanges(c, t.queue); err != nil {
 			b.inline = resp.AppendError(b.inline, err.Error())
 			return
@@ -93,9 +91,7 @@ func (c *session) planExec(b *batch, k *call) {
 		k.kind, k.planned = plannedCall, b.plan.AddTransaction(p.Tablet(), cmd, p.Content.Commands, t.size, o)
 		return
 	}
-	noLoop := b.caching
-	k = c.finishEarlier(b)
-	b.caching = noLoop
+	k = c.finishBeforeExec(b)
 	if p.publishes && b.refuses(k, slot.Range{}, true) {
 		return
 	}
@@ -113,6 +109,16 @@ func (c *session) planExec(b *batch, k *call) {
 	if whole := b.inline[b.mark:]; !isError(whole) && !resp.IsNullArray(whole) {
 		k.partlyMuted = slices.ContainsFunc(t.queue, func(q queuedCommand) bool { return q.muted != k.muted })
 	}
+}
+
+// finishBeforeExec is finishEarlier for EXEC. If all earlier replies are QUEUED, they leave in one write with the reply to EXEC, as in
+// Redis. Redisson relies on that: it ends a batch without results after its first read, and cannot place a reply that comes later.
+func (c *session) finishBeforeExec(b *batch) *call {
+	noLoop := b.caching
+	send := slices.ContainsFunc(b.calls[:len(b.calls)-1], func(k call) bool { return !k.queued })
+	k := c.executeEarlier(b, send)
+	b.caching = noLoop
+	return k
 }
 
 // execPlan divides the commands of a transaction between their tablet and the session.

@@ -44,3 +44,16 @@ func TestClientReplyInATransaction(t *testing.T) {
 		c.raw(strings.ReplaceAll(step[0]+",PING,", ",", "\r\n"), strings.ReplaceAll(step[1]+",+PONG,", ",", "\r\n"))
 	}
 }
+
+// Redisson ends such a batch after its first read. If that has only QUEUED, the batch times out although it was executed.
+func TestQueuedLeavesWithTheReplyToExec(t *testing.T) {
+	c := newPipedServer(t, Config{}, newFakeNode(t, 1)).dial() // a read of a pipe returns one write
+	c.do("MULTI")
+	c.do("INCR", "k")
+	c.send([]byte("CLIENT REPLY OFF\r\nEXEC\r\nCLIENT REPLY ON\r\n"))
+	got := make([]byte, 64)
+	n, err := c.conn.Read(got)
+	if want := "+QUEUED\r\n*2\r\n:1\r\n+OK\r\n"; err != nil || string(got[:n]) != want {
+		t.Errorf("the first read has %q, %v, want %q", got[:n], err, want)
+	}
+}

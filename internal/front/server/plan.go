@@ -253,7 +253,10 @@ func (c *Config) longKey(n int) string {
 }
 
 // finishEarlier executes all calls of the batch except the last one, which remains in the batch, and sends their replies.
-func (c *session) finishEarlier(b *batch) *call {
+func (c *session) finishEarlier(b *batch) *call { return c.executeEarlier(b, true) }
+
+// executeEarlier is like finishEarlier, but the replies stay in the output buffer unless send is set.
+func (c *session) executeEarlier(b *batch, send bool) *call {
 	n := len(b.calls) - 1
 	last := b.calls[n]
 	if n == 0 {
@@ -263,10 +266,12 @@ func (c *session) finishEarlier(b *batch) *call {
 	b.calls = b.calls[:n]
 	b.rest.next = last.args
 	b.execute()
-	if c.emit(b, start) != nil || c.flush(b) != nil {
+	if c.emit(b, start) != nil || send && c.flush(b) != nil {
 		c.quit = true
 	}
-	c.endWriting()
+	if send {
+		c.endWriting()
+	}
 	b.clear()
 	b.calls, b.rest = append(b.calls, last), rest{}
 	b.mark = len(b.inline)
