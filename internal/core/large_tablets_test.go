@@ -208,6 +208,10 @@ func TestLeadersAreEvenedOutWithTheFormat(t *testing.T) {
 		return most, epochs
 	}
 	before, epochsBefore := survey()
+	for try := uint64(1); before == 4 && try < 5; try++ { // with some seeds, the leaders are even by chance
+		w = newCluster(t, sim.Config{Seed: 1331 + try<<16, Tablets: 16, Format: 3}, 4)
+		before, epochsBefore = survey()
+	}
 	w.raiseFormat(w.nodes[0], uint32(format.EvenLeaders.Since))
 	w.run(time.Second)
 	w.settled(time.Minute)
