@@ -4,8 +4,6 @@ import (
 	"math"
 	"strings"
 	"time"
-
-	"github.com/quorddb/quord/internal/redis/lua/elementary"
 )
 
 // constants are the words that stand for a value in an expression.
@@ -36,10 +34,10 @@ var functions = byName(
 	caseFunction,
 	numeric("abs", math.Abs),
 	numeric("ceil", math.Ceil),
-	numeric("exp", elementary.Exp),
+	ofPowers("exp", func(p *Powers, x float64) float64 { return p.Exp(x) }),
 	numeric("floor", math.Floor),
-	numeric("log", elementary.Log),
-	numeric("log2", elementary.Log2),
+	ofPowers("log", func(p *Powers, x float64) float64 { return p.Log(x) }),
+	ofPowers("log2", func(p *Powers, x float64) float64 { return p.Log2(x) }),
 	numeric("sqrt", math.Sqrt),
 	changeCase("lower", 'A'),
 	changeCase("upper", 'a'),
@@ -76,12 +74,15 @@ func byName(all ...*function) map[string]*function {
 // numeric returns a function of one number. As in Redis, it gives NaN for any other value.
 func numeric(name string, f func(float64) float64) *function {
 	return &function{name: name, least: 1, most: 1, call: func(b *budget, args arguments) Value {
-		n, ok := toNumber(b, args[0])
-		if !ok {
-			return Number(math.NaN())
-		}
-		return Number(f(n))
+		return Number(f(numberOrNaN(b, args[0])))
 	}}
+}
+
+func numberOrNaN(b *budget, v Value) float64 {
+	if n, ok := toNumber(b, v); ok {
+		return n
+	}
+	return math.NaN()
 }
 
 // changeCase returns a function that changes the case of the 26 letters from first on. As in Redis, it leaves other letters alone, and

@@ -20,7 +20,7 @@ const (
 // The bounds of a run.
 const (
 	// maxWork bounds the work of a run to about ten seconds. The unit is one operand of an expression, one comparison of a sort, or
-	// one value that a step handles. A million rows can have 268 each. A run that consists of logarithms takes twenty times as long.
+	// one value that a step handles. A million rows can have 268 each.
 	maxWork = 1 << 28
 	// bytesPerWork bytes of a string count as one unit of work.
 	bytesPerWork = 16
@@ -50,6 +50,7 @@ type budget struct {
 	room, work int // the remaining bytes and units of work
 	borrowed   int // the bytes of the strings and lists that were made for the current row
 	err        error
+	fast       *Powers // nil means the portable ones
 }
 
 // fail ends the run. It returns a missing value, for use as the result of an expression.

@@ -5,8 +5,6 @@ import (
 	"math"
 	"strconv"
 	"strings"
-
-	"github.com/quorddb/quord/internal/redis/lua/elementary"
 )
 
 // operator is an operator with two operands, or 0 for none.
@@ -91,7 +89,7 @@ func calculate(b *budget, op operator, left, right Value) Value {
 	}
 	const powerWork = 8
 	b.spend(powerWork)
-	return Number(elementary.Pow(x, y))
+	return Number(b.powers().Pow(x, y))
 }
 
 // compare applies a comparison with the rules of Redis:

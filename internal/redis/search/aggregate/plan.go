@@ -4,6 +4,9 @@ import "slices"
 
 // Plan holds the steps of one FT.AGGREGATE. The zero Plan has none, and returns its rows as they are.
 type Plan struct {
+	// Powers, if not nil, replaces the slow functions that have the same results on all processors.
+	Powers *Powers
+
 	steps      []step
 	operands   int // of all expressions
 	parameters map[string]string

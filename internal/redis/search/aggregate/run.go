@@ -62,7 +62,7 @@ func (o output) emit(values []Value, columns int) bool {
 // room bounds the bytes of the result, together with all that the steps keep; beyond it Run returns ErrNoRoom. Run may calculate
 // for seconds without a pause; beyond its bound of work it returns ErrTooMuchWork.
 func (p *Plan) Run(columns []string, rows iter.Seq[[]Value], room int) (*Table, error) {
-	return p.runWithin(columns, rows, budget{room: room, work: maxWork})
+	return p.runWithin(columns, rows, budget{room: room, work: maxWork, fast: p.Powers})
 }
 
 func (p *Plan) runWithin(columns []string, rows iter.Seq[[]Value], b budget) (*Table, error) {

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"maps"
+	"math"
 	"slices"
 	"unsafe"
 
@@ -136,6 +137,7 @@ func (c *Call) runSteps(rows []row, total, room int, scoreOf func(row int, score
 			values[i] = aggregate.Text(string(content))
 		}
 	}
+	c.plan.Powers = &aggregate.Powers{Exp: math.Exp, Log: math.Log, Log2: math.Log2, Pow: math.Pow} // only this node calculates the rows
 	table, err := c.plan.Run(names, func(yield func([]aggregate.Value) bool) {
 		for current = range rows {
 			clear(values)
