@@ -140,18 +140,35 @@ func (w *Writer) writeBitmap(ctx context.Context, k *Key) (written bool, err err
 
 // sendsWhole reports whether a long string is stored by SET, which replaces the key at once, and needs no right to the commands on bits.
 func (w *Writer) sendsWhole(ctx context.Context, k *Key) (bool, error) {
-	r := Reader{Ask: func(ctx context.Context, commands [][]any) ([]any, error) {
+	ask := func(ctx context.Context, commands [][]any) ([]any, error) {
 		replies, err := w.Ask(ctx, w.database, commands)
 		return append(replies, nil), err // a dry run gives no replies
-	}}
-	if fits, err := r.isValue(ctx, int64(len(k.Elements[0]))); err != nil || !fits || !isNearlyEmpty(k.Elements[0]) {
+	}
+	if fits, err := fitsSet(ctx, ask, k); err != nil || !fits || !isNearlyEmpty(k.Elements[0]) {
 		return fits, err
 	}
-	replies, err := r.Ask(ctx, [][]any{{setBit, k.Name, -1, 0}, {setRange, k.Name, -1, ""}}) // they fail in any case, but rights are checked first
+	replies, err := ask(ctx, [][]any{{setBit, k.Name, -1, 0}, {setRange, k.Name, -1, ""}}) // they fail in any case, but rights are checked first
 	return slices.ContainsFunc(replies, func(reply any) bool {
 		refusal := problem(reply)
 		return refusal != nil && codeOf(refusal) == "NOPERM"
 	}), err
+}
+
+// fitsSet reports whether a server takes a string as one argument.
+func fitsSet(ctx context.Context, ask Ask, k *Key) (bool, error) {
+	length := int64(len(k.Elements[0]))
+	if length <= usualValue || length > longestValue {
+		return length <= usualValue, nil
+	}
+	if most, err := maxValue(ctx, ask); err != nil || most > 0 {
+		return length <= most, err
+	}
+	replies, err := ask(ctx, [][]any{{"SET", k.Name, k.Elements[0], "NX", "XX"}}) // it fails in any case, but the length is checked first
+	if err != nil {
+		return false, err
+	}
+	refusal := problem(replies[0])
+	return refusal == nil || !strings.Contains(refusal.Error(), "--max-value"), nil
 }
 
 // isNearlyEmpty reports whether a long string is a Bitmap of a single part. That replaces a key at once like SET, and saves the target the zeros.

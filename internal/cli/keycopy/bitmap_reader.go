@@ -52,16 +52,22 @@ func (r *Reader) isValue(ctx context.Context, length int64) (bool, error) {
 	if ask == nil {
 		ask = r.Ask
 	}
+	most, err := maxValue(ctx, ask)
+	return most == 0 || length <= most, err
+}
+
+// maxValue returns the length of the longest argument that a server takes, or 0 if it lacks CONFIG GET or forbids it.
+func maxValue(ctx context.Context, ask Ask) (int64, error) {
 	replies, err := ask(ctx, [][]any{{"CONFIG", "GET", "proto-max-bulk-len"}})
 	if err != nil {
-		return false, err
+		return 0, err
 	}
-	pair, _ := texts(replies[0]) // the server may lack the command, or forbid it
+	pair, _ := texts(replies[0]) // an error reply has no texts
 	if len(pair) != 2 {
-		return true, nil
+		return 0, nil
 	}
-	most, err := strconv.ParseInt(pair[1], 10, 64)
-	return err != nil || length <= most, nil
+	most, _ := strconv.ParseInt(pair[1], 10, 64) // another text gives 0
+	return most, nil
 }
 
 // isTooLongForGet reports whether Quord refuses a GET because the string is a long bitmap. It may have grown since it was measured.

@@ -18,12 +18,19 @@ func TestAStringThatSETTakesIsNotDivided(t *testing.T) {
 		{"a raised bound", long, []any{"proto-max-bulk-len", "50331648"}, true},
 		{"the usual bound", long, []any{"proto-max-bulk-len", "33554432"}, false},
 		{"no right to CONFIG", long, ReplyError("NOPERM no permissions"), true},
+		{"no right to CONFIG, and the usual bound", long + "v", ReplyError("NOPERM no permissions"), false},
 		{"zeros", empty, ReplyError("ERR bit offset is not an integer or out of range"), false},
 		{"zeros without the right to SETBIT", empty, ReplyError("NOPERM no permissions"), true},
 	} {
 		var names []any
 		w := Writer{Ask: func(_ context.Context, _ int, commands [][]any) ([]any, error) {
 			replies := make([]any, len(commands))
+			if slices.Contains(commands[0], "XX") {
+				if commands[0][2] == long {
+					return []any{ReplyError("ERR syntax error")}, nil
+				}
+				return []any{ReplyError("ERR an argument is over the limit for a value (--max-value)")}, nil
+			}
 			if len(names) == 0 {
 				replies[0] = test.answer
 			}
