@@ -60,7 +60,7 @@ func FuzzTimeFormat(f *testing.F) {
 				t.Fatalf("%q gives %s", s, showValue(v))
 			}
 		}
-		for _, whole := range []string{"%c", "%s", "%Y%j %r %Z", "%A %-d %B %Y %k%M%S%z"} {
+		for _, whole := range []string{"%c", "%s", "%Y%j %r %Z", "%A %-d %B %Y %k.%M%S%z"} {
 			if back := parseTime(b, arguments{formatTime(b, arguments{at, Text(whole)}), Text(whole)}); back != at {
 				t.Fatalf("%s: %d comes back as %s", whole, seconds, showValue(back))
 			}
