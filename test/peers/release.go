@@ -36,7 +36,7 @@ var (
 	leaderKilled  = load{"SET while the leader is killed", 1}
 )
 
-// setting is a way to run one node, with the figures that are compared.
+// setting is a way to run Quord, with the figures that are compared.
 type setting struct {
 	name    string
 	system  func(o options, q *quord) system
@@ -128,7 +128,7 @@ func (f *figure) median(r *results, system string) (value float64, ok bool) {
 }
 
 func writeRelease(out io.Writer, o options, r *results) {
-	fmt.Fprintf(out, "%s. One node, %d connections, %s a measurement, median of %d.\n\n", machine(), o.connections, o.duration, o.rounds)
+	fmt.Fprintf(out, "%s. One node unless a row names three, %d connections, %s a measurement, median of %d.\n\n", machine(), o.connections, o.duration, o.rounds)
 	fmt.Fprintf(out, "| node | work | figure | today | %s | ratio | wanted | |\n|---|---|---|--:|--:|--:|--:|---|\n", lastRelease)
 	for _, s := range settings {
 		for _, f := range s.figures {
