@@ -234,6 +234,30 @@ func TestTheTimeOfAKeyNeverRunsBack(t *testing.T) {
 	}
 }
 
+// A command across tablets gives its key the time of the batch. Here the tablet's own time is a little later.
+func TestCommandsBesideOneThatSpansTablets(t *testing.T) {
+	w := newCluster(t, sim.Config{Seed: 24, Replicas: 1}, 2)
+	n, a, b := w.Leader(0), "", ""
+	for tab := range slots.Tablets() {
+		if far := w.Leader(tab); far != n {
+			far.SetClock(50*time.Millisecond, true)
+			a, b = key(tab), "{"+key(tab)+"}b"
+			break
+		}
+	}
+	spanning := line("EXISTS", a, key(0))
+	w.plain(n, "SET", a, "1", "PX", "1000")
+	got := elementsOf(t, w.reply(n.Coordinate(multi(nil, "SET "+a+" 1 EX 100", "SET "+b+" 1 EX 100", "PEXPIRETIME "+a, "PEXPIRETIME "+b), spanning)))
+	if got[2] != got[3] || w.coordinatorStats().Divided != 2 {
+		t.Errorf("the keys of one transaction expire at %q and %q; %+v", got[2], got[3], w.coordinatorStats())
+	}
+	w.plain(n, "SET", a, "1", "PX", "1000")
+	left := w.reply(n.Coordinate(line("PTTL", a), line("MSET", a, "2", key(0), "2")))
+	if ms, _, err := resp.IntAt([]byte(left)); err != nil || ms <= 0 || ms > 1000 {
+		t.Errorf("PTTL answers %q after PX 1000", left)
+	}
+}
+
 // The coordinator restarts with a merged request, whose first client needs a dead tablet. The other client must not fail with it.
 func TestAMergedRequestIsPartedAfterAnUnansweredAttempt(t *testing.T) {
 	w := newCluster(t, sim.Config{Seed: 26, Replicas: 1}, 3)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/history"
 	"github.com/quorddb/quord/internal/replica/txn"
 )
@@ -58,6 +59,10 @@ func (d *Draft) evaluateShare(s *txn.Share, commands []txn.Shared, source *table
 		c, events, recorded := &commands[i], len(d.Events()), d.context.history.Size()
 		at := Circumstances{Time: source.view.now, Seed: s.Seed + uint64(i), Writer: c.Origin.Writer}
 		common := c.Origin.Spans || spanning[c.Hash]
+		if common && c.Command.Spec.Flags&eval.UsesTime != 0 { // s.Time may lie before the write that has set a TTL
+			result.Unfit = uint32(i + 1)
+			return false
+		}
 		if common {
 			at.Time = s.Time
 		}
@@ -85,7 +90,7 @@ func (d *Draft) evaluateShare(s *txn.Share, commands []txn.Shared, source *table
 	return true
 }
 
-// spanningKeys returns the hashes of the keys of the commands that span tablets, or nil if there are no other commands. All commands on
+// spanningKeys returns the hashes of the keys of the commands that span several keys, or nil if there are no other commands. All commands on
 // these keys get the time of the batch. Otherwise the time of a key could run back.
 func spanningKeys(commands []txn.Shared) map[uint32]bool {
 	if !slices.ContainsFunc(commands, func(c txn.Shared) bool { return !c.Origin.Spans }) {

@@ -39,12 +39,16 @@ func divisible(c *request.Command) bool {
 // readsTimeOfSeveralKeys reports whether a transaction has several keys and a read such as PTTL. It might be evaluated at Share.Time, which
 // may lie before the write that has set the TTL.
 func readsTimeOfSeveralKeys(exec *request.Command, t *eval.Transaction) bool {
-	if !slices.ContainsFunc(t.Commands, func(c request.Command) bool { return c.Spec.Flags&eval.UsesTime != 0 }) {
-		return false
-	}
-	first := &t.Commands[0]
-	at, _, _ := first.Spec.KeyRange(first.Args)
-	return !exec.EachKey(func(database uint8, key []byte) bool {
-		return database == first.Database && bytes.Equal(key, first.Args[at])
+	return slices.ContainsFunc(t.Commands, func(c request.Command) bool { return c.Spec.Flags&eval.UsesTime != 0 }) && SpansKeys(exec)
+}
+
+// SpansKeys reports whether a command or a transaction has different keys.
+func SpansKeys(c *request.Command) bool {
+	firstDatabase, first := -1, []byte(nil)
+	return !c.EachKey(func(database uint8, key []byte) bool {
+		if firstDatabase < 0 {
+			firstDatabase, first = int(database), key
+		}
+		return int(database) == firstDatabase && bytes.Equal(key, first)
 	})
 }

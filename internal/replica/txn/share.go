@@ -23,7 +23,7 @@ type Share struct {
 	Cached   bool
 	History  uint64
 	Role     role.Role
-	// Time is that of the commands that span tablets. Seed feeds random choices.
+	// Time is that of the commands that span several keys. Seed feeds random choices.
 	Time int64
 	Seed uint64
 	// MaxBytes bounds each of these: the data that is read, the changes, and the outputs.
@@ -51,7 +51,7 @@ func decodeShare(r *codec.Reader) *Share {
 // Origin describes the command of a client to which a command in a Share belongs.
 type Origin struct {
 	RESP3 bool
-	// Spans is set if it has keys in several tablets. The commands on these keys are evaluated at Share.Time, and others at the time of their tablet.
+	// Spans is set if it has different keys, even within one tablet. The commands on these keys are evaluated at Share.Time, and others at the time of their tablet.
 	Spans bool
 	// Writer is the value for Change.Writer.
 	Writer uint64

@@ -46,8 +46,8 @@ func (d *division) cut(items []item, cached bool) (bytes int) {
 	}
 	for i := range items {
 		it := &items[i]
-		parts, origin := it.parts, txn.Origin{RESP3: it.command.RESP3}
-		if origin.Spans = slices.ContainsFunc(parts, func(p *part) bool { return p != parts[0] }); origin.Spans {
+		parts, origin := it.parts, txn.Origin{RESP3: it.command.RESP3, Spans: len(it.parts) > 1 && txn.SpansKeys(it.command)}
+		if slices.ContainsFunc(parts, func(p *part) bool { return p != parts[0] }) {
 			d.spanning++
 		}
 		if cached {
