@@ -14,7 +14,7 @@ import (
 //
 // Each client gets the result that its write would have had alone. If the tablet stops within the entry, the rest returns to the backlog.
 // If it refuses the entry, perhaps because of one command, each write is tried alone. A write is repeated under a new number only if it
-// was certainly not executed.
+// was certainly not executed. A coordinator that is only behind gets the same request again, because single writes would slow it further.
 
 const (
 	// maxMergedCommands and maxMergedBytes bound a merged request, which stays below a heavy write.

@@ -210,6 +210,22 @@ func TestARefusedMergeIsTriedApart(t *testing.T) {
 	}
 }
 
+func TestACoordinatorThatIsBehindGetsTheMergeAgain(t *testing.T) {
+	for o, want := range map[request.Outcome]string{request.CoordinatorBehind: "a b", request.TabletUnavailable: "a|b"} {
+		n := newFollower(t)
+		for _, key := range []string{"a", "b"} {
+			n.enqueue(func(r *request.Request) { r.Coordinated, r.Layout = true, request.AnyLayout }, key)
+		}
+		sent, _ := n.admitted()
+		n.HandleResponse(a, wire.Refusal(sent[0].ID, o))
+		n.At(100 * time.Millisecond)
+		n.Tick()
+		if _, keys := n.admitted(); keys != want {
+			t.Errorf("after the outcome %v, the requests are %q, want %q", o, keys, want)
+		}
+	}
+}
+
 // Under new numbers, the writes of an attempt without an answer could be applied twice.
 func TestAMergeThatMayBeExecutedIsRepeatedWhole(t *testing.T) {
 	for _, o := range []request.Outcome{request.Busy, request.OutOfMemory} {

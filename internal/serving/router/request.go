@@ -305,7 +305,7 @@ func (r *Router) attemptFailed(q *pendingRequest, m *wire.Response) {
 		r.finish(q, [][]byte{[]byte(request.NoData)}, nil) // the client has to wait
 		return
 	}
-	if m.Outcome == request.Busy && q.merged && !q.maybeExecuted {
+	if m.Outcome == request.Busy && q.merged && !q.maybeExecuted && request.BusyFor(m.Text) != request.CoordinatorBehind {
 		r.finish(q, nil, refusedMerge)
 		return
 	}
