@@ -140,7 +140,7 @@ func (s *shares) joinAll() {
 	b := s.batch
 	replies := make([]byte, 0, 16*len(b.items))
 	if s.carrier != nil {
-		s.history = make([]byte, 0, s.bytes)
+		s.history = s.record.Append(make([]byte, 0, s.bytes)) // the commands are the end of the record
 	}
 	for i := range b.items {
 		it, start, ok := &b.items[i], len(replies), false
@@ -156,6 +156,5 @@ func (s *shares) joinAll() {
 		b.prepared()
 		return
 	}
-	s.record.Commands = s.history
-	b.preparePart(s.carrier, txn.Prepare{Batch: b.id, Part: 1}, append(codec.AppendBlob(nil, s.record.Append(nil)), s.rest...))
+	b.preparePart(s.carrier, txn.Prepare{Batch: b.id, Part: 1}, append(codec.AppendBlob(nil, s.history), s.rest...))
 }
