@@ -80,8 +80,9 @@ func growthSystems(options) []system { return systemsOf(growthRows) }
 func acrossSystems(options) []system { return systemsOf(acrossRows()) }
 
 func systemsOf(rows []growthRow) (all []system) {
+	flags := []string{"--request-timeout", "40s"} // ten times the default, for nodes with a tenth of a core
 	for _, row := range rows {
-		all = append(all, &growing{quord: quord{resp: resp{name: row.name, loads: []load{onFew, onMany}}, nodes: fewNodes, env: []string{"GOMAXPROCS=1"}}, row: row})
+		all = append(all, &growing{quord: quord{resp: resp{name: row.name, loads: []load{onFew, onMany}}, nodes: fewNodes, flags: flags, env: []string{"GOMAXPROCS=1"}}, row: row})
 	}
 	return all
 }
