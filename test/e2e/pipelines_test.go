@@ -8,7 +8,7 @@ import (
 	"github.com/quorddb/quord/test/cluster"
 )
 
-// The pipelines of redis-py over sixteen tablets need no coordinator: those that read at once, and those of a rate limiter after the setting
+// The pipelines of redis-py over sixteen tablets need no coordinator: those that read at once, and those that write after the setting
 // that the status advises.
 func TestPipelinesWithoutTheCoordinator(t *testing.T) {
 	t.Parallel()
@@ -56,5 +56,13 @@ func TestPipelinesWithoutTheCoordinator(t *testing.T) {
 	quord("set", "pipelines", "parallel")
 	if coordinated, _ := cost("limit", "again", "20"); coordinated < 160 {
 		t.Errorf("after the end of the setting, the coordinator has executed %v of 160 calls", coordinated)
+	}
+
+	for i := 0; !strings.Contains(quord("status"), "`quord set pipelines unordered`"); i++ {
+		cost("mixed", strings.Repeat("m", i+1), "20")
+	}
+	quord("set", "pipelines", "unordered")
+	if coordinated, _ := cost("mixed", "unordered", "20"); coordinated > 0 {
+		t.Errorf("the coordinator has executed %v commands of unordered pipelines", coordinated)
 	}
 }

@@ -1,6 +1,6 @@
 """Pipelines of redis-py over several tablets. It prints "ok", or fails.
 
-Usage: pipelines.py ADDRESS fill | read PIPELINES | limit NAME PIPELINES
+Usage: pipelines.py ADDRESS fill | read PIPELINES | limit NAME PIPELINES | mixed NAME PIPELINES
 """
 
 import sys
@@ -28,6 +28,14 @@ elif sys.argv[2] == "read":
             pipeline.get(key)
         values = pipeline.execute()
         assert values == [None] + [key.encode() for key in keys[1:]], values
+elif sys.argv[2] == "mixed":
+    for n in range(1, int(sys.argv[4]) + 1):
+        pipeline = client.pipeline(transaction=False)
+        for i in range(8):
+            key = f"{sys.argv[3]}:{i}"
+            pipeline.delete(key).sadd(key, n).smembers(key)
+        replies = pipeline.execute()
+        assert replies == [int(n > 1), 1, {b"%d" % n}] * 8, replies
 else:
     sha1 = client.script_load(LIMIT)
     for n in range(1, int(sys.argv[4]) + 1):
