@@ -106,7 +106,7 @@ func (c *chart) archive(t *testing.T, destination string) {
 }
 
 func (c *chart) follow(t *testing.T, source string) {
-	c.set(t, "standby.secret=storage,standby.source="+source)
+	c.set(t, "standby.secret=storage,standby.source="+source+" --set 'standby.flags={--users,--keyspaces}'")
 }
 
 // restartFollower replaces the pod, because Kubernetes may have restarted its container before the keys were written.

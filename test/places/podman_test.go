@@ -66,7 +66,7 @@ func (p *podman) single(t *testing.T, name string) singleCluster {
 func (c container) url() string { return urlOf("127.0.0.1", c.port) }
 
 func (c container) follow(t *testing.T, source string) {
-	sh(t, "podman run -d --name %s-follower --restart on-failure --network container:%[1]s -e QUORD_PASSWORD %s %s standby follow %s",
+	sh(t, "podman run -d --name %s-follower --restart on-failure --network container:%[1]s -e QUORD_PASSWORD %s %s standby follow %s --users --keyspaces",
 		c.name, storageFlags(), current.image(), source)
 }
 

@@ -87,7 +87,7 @@ func (m *machine) probe(t *testing.T, check string) {
 func (m *machine) url() string { return urlOf(m.ip, 6379) }
 
 func (m *machine) follow(t *testing.T, source string) {
-	m.appendTo(t, "/etc/quord/standby.env", append([]string{"STANDBY_SOURCE=" + source}, storageVariables...)...)
+	m.appendTo(t, "/etc/quord/standby.env", append([]string{"STANDBY_SOURCE=" + source, `STANDBY_FLAGS="--users --keyspaces"`}, storageVariables...)...)
 	m.sh(t, "systemctl enable --now quord-standby.service")
 }
 
