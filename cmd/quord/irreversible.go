@@ -21,7 +21,7 @@ var (
 	leaveStep   = newStep("leave", "always", removedNode)
 	removeStep  = newStep("remove", "always", removedNode)
 	replaceStep = newStep("replace", "always", removedNode)
-	splitStep   = newStep("split", "always", "tablets are never merged. Each one makes writes a little slower, and a transaction across two takes three to four times as long")
+	splitStep   = newStep("split", "always", "tablets are never merged. Each one makes writes a little slower, and transactions across tablets cost several times as much")
 	formatStep  = newStep("set", "`format`, above the present one", "the nodes cannot return to an older version")
 	historyStep = newStep("set", "`history`, off or shorter than now", "kept changes are deleted, so readers of the feed and archives may get a gap")
 	timeStep    = newStep("set", "`time now`", "keys that have expired by the new time are deleted")

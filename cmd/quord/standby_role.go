@@ -68,7 +68,7 @@ func (a *app) standbyFollow() *cobra.Command {
 	cmd.Flags().BoolVar(&r.Users, "users", false, "copy the users too")
 	cmd.Flags().BoolVar(&r.keyspaces, "keyspaces", false, "copy the keyspaces too")
 	noIndexesFlag(cmd, &r.Only.NoIndexes)
-	cmd.Flags().StringVar(&discard, "discard-writes", "", "replace the keys of a cluster that programs have used. It counts for one try; the next one needs a `number`, which the refusal names")
+	cmd.Flags().StringVar(&discard, "discard-writes", "", "replace the keys of a cluster that programs have used. A cluster accepts this only once, so that a restarted follower cannot delete new data. To use it again, give the `number` that the error names")
 	cmd.Flags().Lookup("discard-writes").NoOptDefVal = firstDiscard
 	cmd.Flags().BoolVar(&r.DryRun, "dry-run", false, "change nothing; compare once, and name the keys that would be deleted or overwritten")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
