@@ -19,11 +19,10 @@ const (
 	// maxQueue and maxQueueBytes bound the requests that wait or are in the batch.
 	maxQueue      = 1 << 16
 	maxQueueBytes = 256 << 20
-	// maxWait is how long a request waits while no batch is committed. It then ends with request.Busy, before its node stops waiting for an
-	// answer and has to call the outcome uncertain. Behind batches that are committed it keeps its place for maxQueued.
-	maxWait   = 800 * time.Millisecond
-	maxQueued = 3 * time.Second
-	// batchTrips is the number of round trips by which both grow: those of a batch with several fetches.
+	// maxWait is how long a request waits while no batch makes progress. It then ends with request.Busy, before its node stops waiting for an
+	// answer and has to call the outcome uncertain.
+	maxWait = 800 * time.Millisecond
+	// batchTrips is the number of round trips by which it grows: those of a batch with several fetches.
 	batchTrips = 8
 	// retryAfter is the pause before a batch that has failed twice in a row is repeated.
 	retryAfter = 5 * time.Millisecond
@@ -59,7 +58,8 @@ type Coordinator struct {
 
 	requests map[requestKey]*pending // those in the queue and in the batch
 	queue    []*pending
-	bytes    int // of requests
+	bytes    int  // of requests
+	crowded  bool // the latest batch had no room for all requests
 
 	batch       *batch // nil between two batches
 	retry       retry
@@ -67,6 +67,7 @@ type Coordinator struct {
 	cache       cache
 	layout      uint64 // version of the layout of the cache
 	committedAt time.Duration
+	sharedAt    time.Duration // when a tablet has last evaluated a share
 	dividing    dividing
 
 	ended   []*call // not yet handled
@@ -100,6 +101,8 @@ type pending struct {
 	moves   bool // it moves keys
 	// divisible is set while the tablets may evaluate it.
 	divisible bool
+	// ahead is the number of earlier requests of its node in the queue; see takeTurns.
+	ahead int
 }
 
 type requestKey struct {
@@ -210,6 +213,7 @@ func (c *Coordinator) Tick() {
 	}
 	c.Observe()
 	c.Step()
+	c.refuseStalled()
 	if c.batch != nil {
 		c.batch.tick()
 	}
@@ -223,9 +227,8 @@ func (c *Coordinator) Step() {
 	c.work = false
 	c.handleEnded()
 	c.checkLeadership()
-	distance := c.node.Links.Wait(0, batchTrips)
-	for len(c.queue) > 0 && c.node.Now >= min(max(c.queue[0].since, c.committedAt)+maxWait, c.queue[0].since+maxQueued)+distance {
-		c.refuse(c.pop(), request.CoordinatorBehind)
+	if c.batch == nil {
+		c.refuseStalled() // also those of a batch that has failed
 	}
 	if c.batch != nil || len(c.queue) == 0 || !c.group.Serving() || c.node.Now < max(c.retry.at, c.pausedUntil) {
 		return
@@ -234,6 +237,24 @@ func (c *Coordinator) Step() {
 		return // the libraries of functions may be about to change
 	}
 	c.begin()
+}
+
+// refuseStalled ends the requests that have waited for maxWait without any progress.
+func (c *Coordinator) refuseStalled() {
+	limit := c.node.Now - c.node.Links.Wait(0, batchTrips) - maxWait
+	if max(c.committedAt, c.sharedAt) > limit {
+		return
+	}
+	var stalled []*pending
+	c.queue = slices.DeleteFunc(c.queue, func(p *pending) bool {
+		if p.since <= limit {
+			stalled = append(stalled, p)
+		}
+		return p.since <= limit
+	})
+	for _, p := range stalled {
+		c.refuse(p, request.CoordinatorBehind)
+	}
 }
 
 func (c *Coordinator) pop() *pending {

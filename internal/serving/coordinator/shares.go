@@ -85,6 +85,9 @@ func (s *shares) learn(p *part, k *call) {
 		s.giveUp(nil)
 	default:
 		p.index, p.share.outputs = r.Index, codec.NewReader(r.Outputs)
+		if c.retry.failures == 0 {
+			c.sharedAt = c.node.Now
+		}
 		if p == s.carrier {
 			s.rest = r.Rest
 		}

@@ -401,6 +401,7 @@ func (r *Router) finish(q *pendingRequest, replies [][]byte, f *request.Failure)
 	req := q.req
 	if req.Coordinated && f == nil {
 		replies = r.takePositions(req, replies)
+		r.answers.note(answer{q.id, r.now}, r.cfg.Timeout)
 	}
 	req.ByQuorum = q.quorum && f == nil
 	q.req, q.encoded = nil, nil // the queues keep q until its timeout, and these may be large

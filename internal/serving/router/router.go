@@ -112,6 +112,7 @@ type Router struct {
 	sent      uint64                     // attempts at other nodes
 	refusals  request.Refusals
 	forwarded forwardTable
+	answers   answers
 
 	backlogged  []*route // those with waiting writes
 	queued      int      // number of these writes
@@ -205,6 +206,7 @@ func (r *Router) Tick() {
 		for w, ok := t.attempts.due(r.now); ok; w, ok = t.attempts.due(r.now) {
 			switch q := w.request; {
 			case q.state != remote || q.attempt != w.attempt:
+			case r.renewAttempt(q):
 			case r.mayBeCrossing(q):
 				w.at = r.now + r.attemptTimeout(q.req.Coordinated, 0)
 				t.attempts.push(w)
@@ -229,7 +231,9 @@ func (r *Router) Expire() {
 
 func (r *Router) expire(t *timeouts) {
 	for w, ok := t.deadlines.due(r.now); ok; w, ok = t.deadlines.due(r.now) {
-		r.timedOut(w.request)
+		if !r.renewDeadline(w.request) {
+			r.timedOut(w.request)
+		}
 	}
 }
 

@@ -1,0 +1,62 @@
+package core_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/sim"
+)
+
+// flood submits MSETs of 500 keys, each as a request of its own. With two tablets, a batch has room for about four.
+func (w *world) flood(n *sim.Machine, prefix string, count int) (calls []*sim.Call) {
+	for i := range count {
+		args := []string{"MSET"}
+		for k := range 500 {
+			args = append(args, fmt.Sprint(prefix, i%8, "-", k), "1")
+		}
+		calls = append(calls, n.Coordinate(line(args...)))
+		w.run(time.Millisecond)
+	}
+	return calls
+}
+
+// A coordinator with work for more than two timeouts slows its clients down, and fails none. A node with one client does not wait for the others.
+func TestACrowdedCoordinatorFailsNobody(t *testing.T) {
+	const timeout, each = 2 * time.Second, 100
+	cfg := over(31, 2, sim.Path{RoundTrip: 50 * time.Millisecond})
+	cfg.RequestTimeout, cfg.Quiet = timeout, true
+	w := farCluster(t, cfg, 3)
+	leader := w.Leader(0)
+	others := slices.DeleteFunc(slices.Clone(w.nodes), func(m *sim.Machine) bool { return m == leader })
+	calls := slices.Concat(w.flood(leader, "a", each), w.flood(others[0], "b", each))
+	single := w.flood(others[1], "c", 1)[0]
+	w.answered(time.Minute, append(calls, single)...)
+	for i, c := range append(calls, single) {
+		w.want(fmt.Sprint("MSET ", i), w.reply(c), "+OK\r\n")
+	}
+	if last := calls[len(calls)-1]; last.Took < 2*timeout || single.Took > time.Second {
+		t.Errorf("the last MSET of the crowd took %v, and the single one %v", last.Took, single.Took)
+	}
+}
+
+// A SET on the coordinator's node waits for no batch, unless that has its key.
+func TestAPlainWriteDoesNotWaitForFullBatches(t *testing.T) {
+	const trip = 50 * time.Millisecond
+	cfg := over(32, 2, sim.Path{RoundTrip: trip})
+	cfg.Quiet = true
+	w := farCluster(t, cfg, 3)
+	n := w.Leader(0)
+	calls, sets := w.flood(n, "a", 80), 0
+	for ; calls[len(calls)-1].Took == 0; sets++ {
+		set := n.Submit(&request.Request{TabletEnd: n.Core().Slots().Range(0).End, Write: true, Commands: []request.Command{line("SET", key(0), "1")}})
+		if got := w.reply(set); got != "+OK\r\n" || set.Took > trip*3/2 {
+			t.Fatalf("SET %d: %q after %v, want one round trip of %v", sets, got, set.Took, trip)
+		}
+	}
+	if sets < 20 {
+		t.Errorf("only %d SETs ran beside the batches", sets)
+	}
+}
