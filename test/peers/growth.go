@@ -44,7 +44,7 @@ type growthRow struct {
 	filled bool // the program reads the keys of Fill
 	// patience is how long the program runs on all nodes before it is measured, unless the cluster is spread earlier.
 	patience time.Duration
-	// split replaces the growth by a new cluster with splitTablets. setting is empty, or has the arguments of `quord set`.
+	// split replaces the growth by a new cluster with splitTablets. setting has pairs of arguments for `quord set`.
 	split   bool
 	setting []string
 	wanted  float64
@@ -80,9 +80,8 @@ func growthSystems(options) []system { return systemsOf(growthRows) }
 func acrossSystems(options) []system { return systemsOf(acrossRows()) }
 
 func systemsOf(rows []growthRow) (all []system) {
-	flags := []string{"--request-timeout", "40s"} // ten times the default, for nodes with a tenth of a core
 	for _, row := range rows {
-		all = append(all, &growing{quord: quord{resp: resp{name: row.name, loads: []load{onFew, onMany}}, nodes: fewNodes, flags: flags, env: []string{"GOMAXPROCS=1"}}, row: row})
+		all = append(all, &growing{quord: quord{resp: resp{name: row.name, loads: []load{onFew, onMany}}, nodes: fewNodes, env: []string{"GOMAXPROCS=1"}}, row: row})
 	}
 	return all
 }
@@ -97,7 +96,7 @@ func (g *growing) Fill(ctx context.Context, o options) error {
 // Prepare lets the cluster grow while the program runs at its first nodes.
 func (g *growing) Prepare(ctx context.Context, o options, l load) error {
 	if g.row.split {
-		return g.prepareSplit(ctx, l)
+		return g.prepareSplit(ctx, o, l)
 	}
 	if l == onFew {
 		return nil
@@ -131,23 +130,20 @@ func (g *growing) Prepare(ctx context.Context, o options, l load) error {
 }
 
 // prepareSplit is Prepare for a row whose tablets are given. The cluster neither splits them nor moves keys together.
-func (g *growing) prepareSplit(ctx context.Context, l load) error {
+func (g *growing) prepareSplit(ctx context.Context, o options, l load) error {
 	if l == onMany {
 		many := g.quord
-		many.nodes, many.flags = manyNodes, append([]string{"--tablets", fmt.Sprint(splitTablets)}, g.flags...)
+		many.nodes, many.flags = manyNodes, []string{"--tablets", fmt.Sprint(splitTablets)}
 		if err := many.Start(ctx, 0); err != nil {
 			return err
 		}
 		err := g.Stop()
 		g.c, g.addrs = many.c, many.addrs
-		if err != nil {
+		if err := errors.Join(err, g.Fill(ctx, o)); err != nil {
 			return err
 		}
 	}
-	for _, setting := range [][]string{{"split", "never"}, {"together", "manual"}, g.row.setting} {
-		if len(setting) == 0 {
-			continue
-		}
+	for setting := range slices.Chunk(append([]string{"split", "never", "together", "manual"}, g.row.setting...), 2) {
 		if err := g.c.Do(ctx, g.c.Nodes[0], append([]string{"set"}, setting...)...); err != nil {
 			return err
 		}

@@ -38,7 +38,12 @@ func acrossRows() (rows []growthRow) {
 		}
 		r.mix.scripts = true
 		add(r.name+", 1 % scripts", r.mix, r.wanted)
+		if r.mix.depth > 1 {
+			add(r.name+", all three", r.mix, 1.2, "pipelines", "unordered", "history", "1h")
+		}
 	}
+	add("MGET of ten, history and 1 % scripts", mix{operation: getTen, depth: 1, scripts: true}, 3, "history", "1h")
+	rows[len(rows)-1].filled = true
 	add("SET, split", mix{operation: setOne, depth: 1}, 2.1)
 	add("SET beside one client's MSETs", mix{operation: setOne, depth: 1, first: setTen}, 1)
 	return rows
@@ -81,6 +86,15 @@ func setTen(s *commandList) {
 	args := []string{"MSET"}
 	for range 10 {
 		args = append(args, s.key("m:"), s.value)
+	}
+	s.add(args...)
+}
+
+// getTen reads keys of Fill.
+func getTen(s *commandList) {
+	args := []string{"MGET"}
+	for range 10 {
+		args = append(args, fmt.Sprintf("key:%012d", s.IntN(s.keys)))
 	}
 	s.add(args...)
 }
