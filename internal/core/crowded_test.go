@@ -25,12 +25,22 @@ func (w *world) flood(n *sim.Machine, prefix string, count int) (calls []*sim.Ca
 
 // A coordinator with work for more than two timeouts slows its clients down, and fails none. A node with one client does not wait for the others.
 func TestACrowdedCoordinatorFailsNobody(t *testing.T) {
+	t.Run("direct", func(t *testing.T) { crowdedCoordinator(t, false) })
+	t.Run("forwarded", func(t *testing.T) { crowdedCoordinator(t, true) })
+}
+
+func crowdedCoordinator(t *testing.T, forwarded bool) {
 	const timeout, each = 2 * time.Second, 100
 	cfg := over(31, 2, sim.Path{RoundTrip: 50 * time.Millisecond})
 	cfg.RequestTimeout, cfg.Quiet = timeout, true
 	w := farCluster(t, cfg, 3)
 	leader := w.Leader(0)
 	others := slices.DeleteFunc(slices.Clone(w.nodes), func(m *sim.Machine) bool { return m == leader })
+	if forwarded {
+		w.Sever(leader, others[0])
+		w.run(10 * time.Second)
+		defer w.Heal()
+	}
 	calls := slices.Concat(w.flood(leader, "a", each), w.flood(others[0], "b", each))
 	single := w.flood(others[1], "c", 1)[0]
 	w.answered(time.Minute, append(calls, single)...)

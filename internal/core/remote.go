@@ -31,6 +31,11 @@ func (w *remoteWaiter) CountLookups(found, missed uint64) {
 	w.notes.Missed += missed
 }
 
+// MovedUp implements coordinator.Patient.
+func (w *remoteWaiter) MovedUp() {
+	w.core.out.Add(w.node, false, &wire.Response{ID: w.id, Outcome: request.Accepted})
+}
+
 // Ended implements tablet.Waiter.
 func (w *remoteWaiter) Ended(o request.Outcome, replies [][]byte) {
 	if w.merged && !router.FitMergedRead(replies) {

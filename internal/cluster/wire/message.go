@@ -106,6 +106,7 @@ const (
 // Response answers a Request. Leader is the leader that the answering node knows; with request.Done, zero means that
 // node itself. Text explains request.Invalid. With request.Moved, End is the slot after the last one that the tablet still
 // has, and Layout is its layout. With request.Done, Applied is the last log entry that the replica had applied.
+// From format 6 on, responses with request.Accepted may precede the final one, while the request waits for a busy coordinator.
 type Response struct {
 	ID      uint64
 	Outcome request.Outcome

@@ -21,7 +21,7 @@ type Backend interface {
 	operator.Node
 	users.Store
 
-	// Submit starts requests and never blocks. Each request ends exactly once, at the latest after the request timeout;
+	// Submit starts requests and never blocks. Each request ends exactly once, at the latest after the request timeout without progress;
 	// then any goroutine calls its Owner, possibly before Submit returns. The requests of one call may execute in any
 	// order.
 	//

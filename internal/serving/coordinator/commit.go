@@ -230,7 +230,7 @@ func (b *batch) decided(k *call) {
 		return
 	}
 	b.phase, b.proposeAt = publishing, 0
-	c.retry, c.committedAt = retry{}, c.node.Now
+	c.retry, c.committedAt, c.progressAt = retry{}, c.node.Now, c.node.Now
 	if b.shares != nil || b.executed() > 0 {
 		c.silence.patience = 0
 	}

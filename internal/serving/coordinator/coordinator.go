@@ -19,11 +19,6 @@ const (
 	// maxQueue and maxQueueBytes bound the requests that wait or are in the batch.
 	maxQueue      = 1 << 16
 	maxQueueBytes = 256 << 20
-	// maxWait is how long a request waits while no batch makes progress. It then ends with request.Busy, before its node stops waiting for an
-	// answer and has to call the outcome uncertain.
-	maxWait = 800 * time.Millisecond
-	// batchTrips is the number of round trips by which it grows: those of a batch with several fetches.
-	batchTrips = 8
 	// retryAfter is the pause before a batch that has failed twice in a row is repeated.
 	retryAfter = 5 * time.Millisecond
 	// cacheFor is how long the cache outlives the latest commit. After the recovery of a tablet, versions can be used a second time.
@@ -59,7 +54,7 @@ type Coordinator struct {
 	requests map[requestKey]*pending // those in the queue and in the batch
 	queue    []*pending
 	bytes    int  // of requests
-	crowded  bool // the latest batch had no room for all requests
+	crowded  bool // requests have waited long since the latest batch began
 
 	batch       *batch // nil between two batches
 	retry       retry
@@ -67,7 +62,7 @@ type Coordinator struct {
 	cache       cache
 	layout      uint64 // version of the layout of the cache
 	committedAt time.Duration
-	sharedAt    time.Duration // when a tablet has last evaluated a share
+	progressAt  time.Duration // the latest commit, or a later answer to a share
 	dividing    dividing
 
 	ended   []*call // not yet handled
@@ -96,6 +91,7 @@ type pending struct {
 	copies   uint8
 	waiter   tablet.Waiter
 	since    time.Duration
+	toldAt   time.Duration // when it has arrived, or was last told of progress
 	// problem is an error that replaces the evaluation of the first command, or empty.
 	problem string
 	moves   bool // it moves keys
@@ -127,7 +123,7 @@ func (c *Coordinator) Take(g *tablet.Group, r *tablet.Request) request.Outcome {
 	if c.group == nil {
 		c.group, c.term, c.serial = g, g.Term(), g.Term()<<32 // mostly above all serial numbers of earlier terms
 	}
-	p := &pending{id: r.ID, copies: r.Copies, waiter: r.Waiter, since: c.node.Now}
+	p := &pending{id: r.ID, copies: r.Copies, waiter: r.Waiter, since: c.node.Now, toldAt: c.node.Now}
 	if first := c.requests[p.key()]; first != nil {
 		first.waiter = r.Waiter // the earlier attempt has given up
 		return request.Accepted
@@ -213,8 +209,9 @@ func (c *Coordinator) Tick() {
 	}
 	c.Observe()
 	c.Step()
-	c.refuseStalled()
+	c.attendQueue()
 	if c.batch != nil {
+		c.tellProgress(c.batch.requests)
 		c.batch.tick()
 	}
 }
@@ -227,33 +224,15 @@ func (c *Coordinator) Step() {
 	c.work = false
 	c.handleEnded()
 	c.checkLeadership()
-	if c.batch == nil {
-		c.refuseStalled() // also those of a batch that has failed
-	}
 	if c.batch != nil || len(c.queue) == 0 || !c.group.Serving() || c.node.Now < max(c.retry.at, c.pausedUntil) {
 		return
 	}
 	if l := c.group.Locks(); l != nil && l.Whole {
 		return // the libraries of functions may be about to change
 	}
-	c.begin()
-}
-
-// refuseStalled ends the requests that have waited for maxWait without any progress.
-func (c *Coordinator) refuseStalled() {
-	limit := c.node.Now - c.node.Links.Wait(0, batchTrips) - maxWait
-	if max(c.committedAt, c.sharedAt) > limit {
-		return
-	}
-	var stalled []*pending
-	c.queue = slices.DeleteFunc(c.queue, func(p *pending) bool {
-		if p.since <= limit {
-			stalled = append(stalled, p)
-		}
-		return p.since <= limit
-	})
-	for _, p := range stalled {
-		c.refuse(p, request.CoordinatorBehind)
+	if c.attendQueue(); len(c.queue) > 0 { // it may have the requests of a batch that has failed
+		c.takeTurns()
+		c.begin()
 	}
 }
 

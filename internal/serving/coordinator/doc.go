@@ -35,7 +35,8 @@
 //   - A request that ends with request.Busy or request.NotLeader is in no batch that may be committed.
 //   - Fetched data needs no lease and no reservation to be safe. Prepare validates all of it.
 //
-// The files: coordinator has the events and the queue; selection the requests of the next batch; division and shares a divided batch;
+// The files: coordinator has the events and the queue; waiting the order and the limits of a long queue;
+// selection the requests of the next batch; division and shares a divided batch;
 // batch the steps up to the evaluation, and commit the rest; evaluation the passes;
 // fetched the data of a batch, pages that of one collection, and watched that of watched keys;
 // cache the pages that outlive a batch; calls the requests to tablets

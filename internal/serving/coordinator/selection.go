@@ -2,10 +2,8 @@ package coordinator
 
 import (
 	"cmp"
-	"slices"
 
 	"github.com/quorddb/quord/internal/base/format"
-	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
@@ -64,23 +62,9 @@ func meetsLimit(cfg *statemachine.DraftConfig, commands []request.Command) bool 
 	return false
 }
 
-// takeTurns orders a queue so that the nodes are served in turn, and the requests of each in their order. Then every node keeps getting
-// answers, however long the queue is, and its router lets the other requests wait.
-func takeTurns(queue []*pending) {
-	queued := map[ident.NodeID]int{}
-	for _, p := range queue {
-		p.ahead = queued[p.id.Node]
-		queued[p.id.Node]++
-	}
-	slices.SortStableFunc(queue, func(p, q *pending) int { return p.ahead - q.ahead })
-}
-
 // take moves requests from the queue to the batch, and reports whether the batch is to be divided.
 func (b *batch) take(cfg *statemachine.DraftConfig) (divided bool) {
 	c := b.c
-	if c.crowded {
-		takeTurns(c.queue)
-	}
 	divided, mixed := c.chooseKind(cfg)
 	slots, maxBytes := c.node.Slots(), maxBatchBytes
 	room := room{
@@ -114,7 +98,6 @@ func (b *batch) take(cfg *statemachine.DraftConfig) (divided bool) {
 		divided = divided && n > 0 // a command with more keys runs alone, and locks whole tablets
 		b.requests, size, commands = append(b.requests, p), size+p.bytes, commands+max(n, 1)
 	}
-	c.crowded = len(c.queue) > 0
 	if len(passed) > 0 {
 		c.requeue(passed)
 	}

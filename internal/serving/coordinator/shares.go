@@ -86,7 +86,7 @@ func (s *shares) learn(p *part, k *call) {
 	default:
 		p.index, p.share.outputs = r.Index, codec.NewReader(r.Outputs)
 		if c.retry.failures == 0 {
-			c.sharedAt = c.node.Now
+			c.progressAt = c.node.Now
 		}
 		if p == s.carrier {
 			s.rest = r.Rest

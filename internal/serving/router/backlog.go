@@ -117,23 +117,17 @@ func (r *Router) admit(t *route) {
 // beginWrites begins one request for some writes of a backlog.
 func (r *Router) beginWrites(t *route, group []queuedWrite) {
 	req, deadline := group[0].req, r.deadlineOf(&t.backlog, &group[0])
-	admitted := admission{weight: weightOf(group), merged: len(group) > 1}
-	if req.Deadline == 0 {
-		admitted.renewal = r.cfg.Timeout - group[0].spent
-	}
 	if len(group) > 1 {
 		req = r.merge(t, group)
 	}
 	req.Deadline = deadline
-	r.submit(req, admitted)
+	r.submit(req, admission{weight: weightOf(group), merged: len(group) > 1})
 }
 
 // admission describes a write from a backlog, or a merged read.
 type admission struct {
 	weight int
 	merged bool
-	// renewal is the time that progress at the coordinator gives it (progress.go). It is 0 if its owner has set the deadline.
-	renewal time.Duration
 }
 
 // weightOf returns what writes count towards maxAdmittedBytes. Those that wait for further replicas count nothing, because they are

@@ -125,7 +125,11 @@ func (r *Router) returnResponse(from ident.NodeID, m *wire.Response) bool {
 	if !ok || f.to != from {
 		return false
 	}
-	delete(r.forwarded.pending, f.id)
+	if m.Outcome == request.Accepted {
+		f.until = max(f.until, r.now+r.attemptTimeout(true, 0))
+	} else {
+		delete(r.forwarded.pending, f.id)
+	}
 	back := *m
 	back.ID = f.fromID
 	if back.Outcome == request.Done {

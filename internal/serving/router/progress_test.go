@@ -9,48 +9,45 @@ import (
 	"github.com/quorddb/quord/internal/replica/txn"
 )
 
-// The coordinator answers the other requests of a node one by one, for twice the timeout. Only answers to earlier ones let a request wait.
-func TestWaitingForTheCoordinator(t *testing.T) {
-	const pause = attemptTimeout / 2
-	const count = int(2 * timeoutOfRequests / pause)
-	for name, c := range map[string]struct {
-		place    int
-		deadline time.Duration
-		ends     time.Duration
-		repeated bool
-	}{
-		"the last one":              {place: count, ends: 3 * timeoutOfRequests},
-		"with a deadline":           {place: count, deadline: timeoutOfRequests, ends: timeoutOfRequests},
-		"a lost one that is passed": {ends: timeoutOfRequests, repeated: true},
-	} {
+// moveUp lets a request move up at the coordinator for twice its timeout.
+func (n *node) moveUp(deadline time.Duration) (*client, *wire.Request) {
+	cl := n.enqueue(func(r *request.Request) { r.Coordinated, r.Layout, r.Deadline = true, request.AnyLayout, deadline }, "a")
+	sent, _ := n.admitted()
+	for now := time.Duration(0); now <= 2*timeoutOfRequests; now += attemptTimeout / 2 {
+		n.At(now)
+		n.Tick()
+		n.HandleResponse(a, &wire.Response{ID: sent[0].ID, Outcome: request.Accepted})
+	}
+	if again := n.take(); len(again) > 0 || cl.Failure != nil {
+		n.t.Fatalf("%d messages were sent meanwhile, and the failure is %v", len(again), cl.Failure)
+	}
+	return cl, sent[0]
+}
+
+func TestARequestThatMovesUpOutlastsItsTimeout(t *testing.T) {
+	for _, deadline := range []time.Duration{0, time.Second} {
 		n := newFollower(t)
-		var watched *client
-		var id uint64
-		var others []*wire.Request
-		for i := range count + 1 {
-			cl := n.enqueue(func(r *request.Request) { r.Coordinated, r.Layout, r.Deadline = true, request.AnyLayout, c.deadline }, "a")
-			if sent, _ := n.admitted(); i == c.place {
-				watched, id = cl, sent[0].ID
-			} else {
-				others = append(others, sent[0])
-			}
+		cl, sent := n.moveUp(deadline)
+		n.reply(sent, "A", string(txn.AppendPositions(nil, nil)))
+		if got := cl.replies(); got != "1: [A]" {
+			t.Errorf("with the deadline %v: %s", deadline, got)
 		}
-		now, repeated := time.Duration(0), false
-		for watched.Failure == nil && now < time.Hour {
-			now += pause
-			n.At(now)
-			if len(others) > 0 {
-				n.reply(others[0], ":1\r\n", string(txn.AppendPositions(nil, nil)))
-				others = others[1:]
-			}
-			n.Tick()
-			for _, s := range n.take() {
-				m, ok := s.m.(*wire.Request)
-				repeated = repeated || ok && m.ID == id && len(others) > 0
-			}
-		}
-		if now != c.ends || repeated != c.repeated || watched.outcome() != request.Unknown {
-			t.Errorf("%s: ended after %v with %v; sent again while others were answered: %v", name, now, watched.Failure, repeated)
-		}
+	}
+}
+
+func TestARequestThatStopsMovingUpEnds(t *testing.T) {
+	n := newFollower(t)
+	cl, _ := n.moveUp(0)
+	n.At(2*timeoutOfRequests + 2*attemptTimeout)
+	n.Tick()
+	if cl.outcome() != request.Unknown {
+		t.Errorf("with a silent coordinator: %v", cl.Failure)
+	}
+
+	n = newFollower(t)
+	cl, sent := n.moveUp(0)
+	n.HandleResponse(a, wire.Refusal(sent.ID, request.TabletUnavailable))
+	if cl.outcome() != request.Busy {
+		t.Errorf("with a silent tablet: %v", cl.Failure)
 	}
 }

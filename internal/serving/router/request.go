@@ -58,6 +58,8 @@ type pendingRequest struct {
 	forward       bool // the node has to forward the request to the leader
 	quorum        bool // several replicas answer, and not the leader
 	askedReplicas bool // this or an earlier attempt has asked replicas that do not lead
+	// movingUntil is the earliest timeout of the attempt; see progress.go.
+	movingUntil time.Duration
 
 	// The pause, in state waiting.
 	since, until time.Duration
@@ -238,6 +240,9 @@ func (r *Router) HandleResponse(from ident.NodeID, m *wire.Response) {
 		return
 	}
 	switch {
+	case m.Outcome == request.Accepted:
+		q.MovedUp()
+		return
 	case m.Outcome != request.Done:
 		r.attemptFailed(q, m)
 		return
@@ -307,6 +312,10 @@ func (r *Router) attemptFailed(q *pendingRequest, m *wire.Response) {
 	}
 	if m.Outcome == request.Busy && q.merged && !q.maybeExecuted && request.BusyFor(m.Text) != request.CoordinatorBehind {
 		r.finish(q, nil, refusedMerge)
+		return
+	}
+	if r.waitedInVain(q, m) {
+		r.deny(q, r.notApplied(q.route, q.req, request.TabletUnavailable, r.now-q.begun))
 		return
 	}
 	switch m.Outcome {
@@ -401,7 +410,6 @@ func (r *Router) finish(q *pendingRequest, replies [][]byte, f *request.Failure)
 	req := q.req
 	if req.Coordinated && f == nil {
 		replies = r.takePositions(req, replies)
-		r.answers.note(answer{q.id, r.now}, r.cfg.Timeout)
 	}
 	req.ByQuorum = q.quorum && f == nil
 	q.req, q.encoded = nil, nil // the queues keep q until its timeout, and these may be large

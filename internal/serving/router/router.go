@@ -112,7 +112,6 @@ type Router struct {
 	sent      uint64                     // attempts at other nodes
 	refusals  request.Refusals
 	forwarded forwardTable
-	answers   answers
 
 	backlogged  []*route // those with waiting writes
 	queued      int      // number of these writes
@@ -206,7 +205,9 @@ func (r *Router) Tick() {
 		for w, ok := t.attempts.due(r.now); ok; w, ok = t.attempts.due(r.now) {
 			switch q := w.request; {
 			case q.state != remote || q.attempt != w.attempt:
-			case r.renewAttempt(q):
+			case r.now < q.movingUntil:
+				w.at = q.movingUntil
+				t.attempts.push(w)
 			case r.mayBeCrossing(q):
 				w.at = r.now + r.attemptTimeout(q.req.Coordinated, 0)
 				t.attempts.push(w)
@@ -231,7 +232,9 @@ func (r *Router) Expire() {
 
 func (r *Router) expire(t *timeouts) {
 	for w, ok := t.deadlines.due(r.now); ok; w, ok = t.deadlines.due(r.now) {
-		if !r.renewDeadline(w.request) {
+		if w.at = w.request.deadline; r.now < w.at {
+			t.deadlines.push(w) // it has moved up at the coordinator
+		} else {
 			r.timedOut(w.request)
 		}
 	}
