@@ -1,10 +1,5 @@
 package router
 
-import (
-	"github.com/quorddb/quord/internal/cluster/wire"
-	"github.com/quorddb/quord/internal/redis/request"
-)
-
 // All nodes send to one coordinator, so its queue can be long although each backlog admits little. While its batches make progress, it
 // regularly answers the waiting requests with request.Accepted. Such a request does not time out. It is not sent again either, which would
 // slow the coordinator further.
@@ -21,8 +16,16 @@ func (q *pendingRequest) MovedUp() {
 	q.req.Deadline = q.deadline
 }
 
-// waitedInVain reports whether a request is refused for a silent tablet after more than its timeout. If it were repeated, it could move
-// up in a long queue for as long as the outage lasts.
-func (r *Router) waitedInVain(q *pendingRequest, m *wire.Response) bool {
-	return m.Outcome == request.Busy && request.BusyFor(m.Text) == request.TabletUnavailable && r.now >= q.begun+r.cfg.Timeout
+// maxLateRefusals is how often a request that has outlasted its timeout is repeated after a refusal. Without a bound, one that needs a dead
+// tablet could move up in a long queue again and again.
+const maxLateRefusals = 2
+
+// waitedInVain counts a refusal, and reports whether the request has to end with it. Another attempt that the deadline cuts short
+// would make the outcome uncertain.
+func (r *Router) waitedInVain(q *pendingRequest) bool {
+	if q.movingUntil == 0 || r.now < q.begun+r.cfg.Timeout {
+		return false
+	}
+	q.lateRefusals++
+	return q.lateRefusals > maxLateRefusals || q.deadline < r.now+r.attemptTimeout(true, 0)
 }

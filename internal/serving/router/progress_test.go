@@ -46,8 +46,26 @@ func TestARequestThatStopsMovingUpEnds(t *testing.T) {
 
 	n = newFollower(t)
 	cl, sent := n.moveUp(0)
-	n.HandleResponse(a, wire.Refusal(sent.ID, request.TabletUnavailable))
+	n.At(2*timeoutOfRequests + attemptTimeout*3/2)
+	n.HandleResponse(a, wire.Refusal(sent.ID, request.CoordinatorBehind))
 	if cl.outcome() != request.Busy {
-		t.Errorf("with a silent tablet: %v", cl.Failure)
+		t.Errorf("after a refusal shortly before the deadline: %v", cl.Failure)
+	}
+}
+
+func TestALateRequestIsRepeatedOnlyAFewTimes(t *testing.T) {
+	for _, o := range []request.Outcome{request.TabletUnavailable, request.CoordinatorBehind} {
+		n := newFollower(t)
+		cl, sent := n.moveUp(0)
+		refusals := 0
+		for ; cl.Failure == nil && refusals < 100; refusals++ {
+			n.HandleResponse(a, wire.Refusal(sent.ID, o))
+			n.At(n.now + lastBackoff)
+			n.Tick()
+			n.HandleResponse(a, &wire.Response{ID: sent.ID, Outcome: request.Accepted})
+		}
+		if refusals != maxLateRefusals+1 || cl.outcome() != request.Busy {
+			t.Errorf("%v: %v after %d refusals", o, cl.Failure, refusals)
+		}
 	}
 }

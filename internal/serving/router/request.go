@@ -44,7 +44,7 @@ type pendingRequest struct {
 	number   uint64 // sequence number of a write
 	encoded  []byte // the commands, once another node has been asked
 	begun    time.Duration
-	deadline time.Duration // when the request ends at the latest
+	deadline time.Duration // when the request ends at the latest, unless it moves up at the coordinator
 	timeouts *timeouts     // those of its kind
 	patience time.Duration // how much longer an answer may take
 	state    state
@@ -73,6 +73,7 @@ type pendingRequest struct {
 	refuser       ident.NodeID // the node that has just refused, so another one is asked next
 	named         int          // how many times in a row a leader that a refusal named was asked at once
 	rotation      int          // how many nodes were chosen without a known leader
+	lateRefusals  int          // refusals after its timeout; see progress.go
 }
 
 // underWay reports whether a node has the request and has not answered.
@@ -314,8 +315,8 @@ func (r *Router) attemptFailed(q *pendingRequest, m *wire.Response) {
 		r.finish(q, nil, refusedMerge)
 		return
 	}
-	if r.waitedInVain(q, m) {
-		r.deny(q, r.notApplied(q.route, q.req, request.TabletUnavailable, r.now-q.begun))
+	if m.Outcome == request.Busy && r.waitedInVain(q) {
+		r.deny(q, r.notApplied(q.route, q.req, request.BusyFor(m.Text), r.now-q.begun))
 		return
 	}
 	switch m.Outcome {
