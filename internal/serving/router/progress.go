@@ -4,16 +4,19 @@ package router
 // regularly answers the waiting requests with request.Accepted. Such a request does not time out. It is not sent again either, which would
 // slow the coordinator further.
 
-// MovedUp implements coordinator.Patient. It leaves the request time for this attempt and another one.
+// MovedUp implements coordinator.Patient. The timeout begins anew only once the request has moved up for half of it. A request that has
+// lost its time in an outage must end before its client gives up and sends it again.
 func (q *pendingRequest) MovedUp() {
 	if !q.underWay() {
 		return
 	}
 	r := q.router
-	wait := r.attemptTimeout(true, len(q.encoded))
-	q.movingUntil, q.route.backlog.progressAt = r.now+wait, r.now
-	q.deadline = max(q.deadline, r.now+min(2*wait, r.cfg.Timeout))
-	q.req.Deadline = q.deadline
+	q.moving, q.newsAt = q.moving+r.now-q.newsAt, r.now
+	q.movingUntil = r.now + r.attemptTimeout(true, len(q.encoded))
+	if q.moving >= r.cfg.Timeout/2 {
+		q.deadline = max(q.deadline, r.now+r.cfg.Timeout)
+		q.req.Deadline, q.route.backlog.progressAt = q.deadline, r.now
+	}
 }
 
 // maxLateRefusals is how often a request that has outlasted its timeout is repeated after a refusal. Without a bound, one that needs a dead

@@ -25,7 +25,7 @@ func (n *node) moveUp(deadline time.Duration) (*client, *wire.Request) {
 }
 
 func TestARequestThatMovesUpOutlastsItsTimeout(t *testing.T) {
-	for _, deadline := range []time.Duration{0, time.Second} {
+	for _, deadline := range []time.Duration{0, timeoutOfRequests * 3 / 4} {
 		n := newFollower(t)
 		cl, sent := n.moveUp(deadline)
 		n.reply(sent, "A", string(txn.AppendPositions(nil, nil)))
@@ -38,7 +38,7 @@ func TestARequestThatMovesUpOutlastsItsTimeout(t *testing.T) {
 func TestARequestThatStopsMovingUpEnds(t *testing.T) {
 	n := newFollower(t)
 	cl, _ := n.moveUp(0)
-	n.At(2*timeoutOfRequests + 2*attemptTimeout)
+	n.At(3 * timeoutOfRequests)
 	n.Tick()
 	if cl.outcome() != request.Unknown {
 		t.Errorf("with a silent coordinator: %v", cl.Failure)
@@ -46,7 +46,7 @@ func TestARequestThatStopsMovingUpEnds(t *testing.T) {
 
 	n = newFollower(t)
 	cl, sent := n.moveUp(0)
-	n.At(2*timeoutOfRequests + attemptTimeout*3/2)
+	n.At(3*timeoutOfRequests - attemptTimeout/2)
 	n.HandleResponse(a, wire.Refusal(sent.ID, request.CoordinatorBehind))
 	if cl.outcome() != request.Busy {
 		t.Errorf("after a refusal shortly before the deadline: %v", cl.Failure)
@@ -67,5 +67,23 @@ func TestALateRequestIsRepeatedOnlyAFewTimes(t *testing.T) {
 		if refusals != maxLateRefusals+1 || cl.outcome() != request.Busy {
 			t.Errorf("%v: %v after %d refusals", o, cl.Failure, refusals)
 		}
+	}
+}
+
+func TestMovingUpDoesNotGiveBackTheTimeOfAnOutage(t *testing.T) {
+	n := newFollower(t)
+	cl := n.enqueue(func(r *request.Request) { r.Coordinated, r.Layout = true, request.AnyLayout }, "a")
+	sent, _ := n.admitted()
+	for now := time.Duration(0); now <= timeoutOfRequests; now += 100 * time.Millisecond {
+		n.At(now)
+		n.Tick()
+		if now < timeoutOfRequests*3/4 {
+			n.HandleResponse(a, wire.Refusal(sent[0].ID, request.TabletUnavailable))
+		} else {
+			n.HandleResponse(a, &wire.Response{ID: sent[0].ID, Outcome: request.Accepted})
+		}
+	}
+	if cl.Failure == nil {
+		t.Error("the request has outlasted its timeout")
 	}
 }

@@ -60,6 +60,7 @@ type pendingRequest struct {
 	askedReplicas bool // this or an earlier attempt has asked replicas that do not lead
 	// movingUntil is the earliest timeout of the attempt; see progress.go.
 	movingUntil time.Duration
+	newsAt      time.Duration // when the attempt has begun or last moved up, also in state local
 
 	// The pause, in state waiting.
 	since, until time.Duration
@@ -70,10 +71,11 @@ type pendingRequest struct {
 	refusal       request.Outcome // of the last attempt that was refused, with its reason
 	leaderless    bool            // they have found no leader since leaderlessAt; see leaderless.go
 	leaderlessAt  time.Duration
-	refuser       ident.NodeID // the node that has just refused, so another one is asked next
-	named         int          // how many times in a row a leader that a refusal named was asked at once
-	rotation      int          // how many nodes were chosen without a known leader
-	lateRefusals  int          // refusals after its timeout; see progress.go
+	refuser       ident.NodeID  // the node that has just refused, so another one is asked next
+	named         int           // how many times in a row a leader that a refusal named was asked at once
+	rotation      int           // how many nodes were chosen without a known leader
+	moving        time.Duration // for how long they have moved up at the coordinator
+	lateRefusals  int           // refusals after its timeout; see progress.go
 }
 
 // underWay reports whether a node has the request and has not answered.
@@ -104,7 +106,7 @@ func checkSize(size int) *request.Failure {
 
 // try starts an attempt: at this node if it leads the tablet, otherwise at the most likely leader.
 func (r *Router) try(q *pendingRequest) {
-	q.state, q.forward = choosing, false
+	q.state, q.forward, q.newsAt = choosing, false, r.now
 	if q.isMergedRead() && q.attempt+q.pauses > 0 {
 		r.finish(q, nil, refusedMerge)
 		return
