@@ -7,7 +7,7 @@ import (
 )
 
 // Submit accepts requests from clients. Each request ends within the request timeout. A write that waits for earlier ones has that time
-// from the latest write that its tablet has completed. One that waits for the coordinator does not time out while that makes progress.
+// from the latest write that its tablet has completed. The progress of a busy coordinator can renew the timeout, too.
 func (c *Core) Submit(reqs []*request.Request) {
 	if len(reqs) > 0 {
 		c.usedAt = c.now.Mono

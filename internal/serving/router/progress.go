@@ -1,7 +1,7 @@
 package router
 
 // All nodes send to one coordinator, so its queue can be long although each backlog admits little. While its batches make progress, it
-// regularly answers the waiting requests with request.Accepted. Such a request does not time out. It is not sent again either, which would
+// regularly answers the waiting requests with request.Accepted. That can renew their timeouts. They are not sent again meanwhile, which would
 // slow the coordinator further.
 
 // MovedUp implements coordinator.Patient. The timeout begins anew only once the request has moved up for half of it. A request that has
