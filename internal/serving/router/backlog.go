@@ -42,6 +42,8 @@ type queuedWrite struct {
 	size  int           // of the encoded commands
 	alone bool          // must not be merged
 	way   way
+	// moving is for how long it has moved up at the coordinator, in a merged request that was refused.
+	moving time.Duration
 }
 
 // Enqueue is like Submit for a write of a client, which begins with a later call of Admit.
@@ -121,13 +123,14 @@ func (r *Router) beginWrites(t *route, group []queuedWrite) {
 		req = r.merge(t, group)
 	}
 	req.Deadline = deadline
-	r.submit(req, admission{weight: weightOf(group), merged: len(group) > 1})
+	r.submit(req, admission{weight: weightOf(group), merged: len(group) > 1, moving: group[0].moving})
 }
 
 // admission describes a write from a backlog, or a merged read.
 type admission struct {
 	weight int
 	merged bool
+	moving time.Duration // for how long it has moved up at the coordinator, also as part of an earlier request
 }
 
 // weightOf returns what writes count towards maxAdmittedBytes. Those that wait for further replicas count nothing, because they are

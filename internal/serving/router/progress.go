@@ -12,6 +12,9 @@ func (q *pendingRequest) MovedUp() {
 	}
 	r := q.router
 	q.moving, q.newsAt = q.moving+r.now-q.newsAt, r.now
+	if m, ok := q.req.Owner.(*merged); ok {
+		m.moving = q.moving
+	}
 	q.movingUntil = r.now + r.attemptTimeout(true, len(q.encoded))
 	if q.moving >= r.cfg.Timeout/2 {
 		q.deadline = max(q.deadline, r.now+r.cfg.Timeout)

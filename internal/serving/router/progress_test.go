@@ -87,3 +87,31 @@ func TestMovingUpDoesNotGiveBackTheTimeOfAnOutage(t *testing.T) {
 		t.Error("the request has outlasted its timeout")
 	}
 }
+
+// The parts inherit the deadline. On their own, they could not move up for half a timeout before it.
+func TestThePartsOfAMergeDoNotPayForItsTimeInTheQueue(t *testing.T) {
+	n := newFollower(t)
+	coordinated := func(r *request.Request) { r.Coordinated, r.Layout = true, request.AnyLayout }
+	clients := []*client{n.enqueue(coordinated, "a"), n.enqueue(coordinated, "b")}
+	sent, _ := n.admitted()
+	moveUpUntil := func(end time.Duration) {
+		for n.now < end {
+			n.At(n.now + 100*time.Millisecond)
+			n.Tick()
+			for _, m := range sent {
+				n.HandleResponse(a, &wire.Response{ID: m.ID, Outcome: request.Accepted})
+			}
+		}
+	}
+	moveUpUntil(timeoutOfRequests/2 - 100*time.Millisecond)
+	n.At(n.now + attemptTimeout/2)
+	n.HandleResponse(a, wire.Refusal(sent[0].ID, request.TabletUnavailable))
+	sent, _ = n.admitted()
+	moveUpUntil(2 * timeoutOfRequests)
+	for i, cl := range clients {
+		n.reply(sent[i], "A", string(txn.AppendPositions(nil, nil)))
+		if cl.Failure != nil || cl.replies() != "1: [A]" {
+			t.Errorf("part %d: %s, %v", i, cl.replies(), cl.Failure)
+		}
+	}
+}

@@ -71,11 +71,10 @@ type pendingRequest struct {
 	refusal       request.Outcome // of the last attempt that was refused, with its reason
 	leaderless    bool            // they have found no leader since leaderlessAt; see leaderless.go
 	leaderlessAt  time.Duration
-	refuser       ident.NodeID  // the node that has just refused, so another one is asked next
-	named         int           // how many times in a row a leader that a refusal named was asked at once
-	rotation      int           // how many nodes were chosen without a known leader
-	moving        time.Duration // for how long they have moved up at the coordinator
-	lateRefusals  int           // refusals after its timeout; see progress.go
+	refuser       ident.NodeID // the node that has just refused, so another one is asked next
+	named         int          // how many times in a row a leader that a refusal named was asked at once
+	rotation      int          // how many nodes were chosen without a known leader
+	lateRefusals  int          // refusals after its timeout; see progress.go
 }
 
 // underWay reports whether a node has the request and has not answered.
