@@ -70,3 +70,43 @@ func TestAPlainWriteDoesNotWaitForFullBatches(t *testing.T) {
 		t.Errorf("only %d SETs ran beside the batches", sets)
 	}
 }
+
+// A cut pauses the batches, and a move has to wait in their queue.
+func TestABackupAndAMoveGetThroughACrowdedCoordinator(t *testing.T) {
+	cfg := over(33, 2, sim.Path{RoundTrip: 50 * time.Millisecond})
+	cfg.Quiet = true
+	w := farCluster(t, cfg, 3)
+	n, keys := w.Leader(0), jobKeys(20)
+	w.storeOwnNames(n, keys)
+	w.pausedMove(n)
+	calls := slices.Concat(w.flood(w.nodes[0], "a", 80), w.flood(w.nodes[1], "b", 80))
+	w.holdMovers(false)
+	w.run(500 * time.Millisecond)
+	cut := w.mustCut(n, 1)
+	if calls[len(calls)-1].Over() {
+		t.Error("the cut has waited for the whole queue")
+	}
+	if values, _ := w.copyCut(n, 1, cut); len(values) < 500 || len(values)%500 != len(keys) {
+		t.Errorf("the backup has %d keys, want whole MSETs and %d jobs", len(values), len(keys))
+	}
+	w.answered(time.Minute, calls...)
+	for i, c := range calls {
+		w.want(fmt.Sprint("MSET ", i), w.reply(c), "+OK\r\n")
+	}
+	w.endOfMove()
+	for _, k := range keys {
+		w.want(k, w.client(n, "GET", k), fmt.Sprintf("$%d\r\n%s\r\n", len(k), k))
+	}
+}
+
+// Nodes of format 5 do not understand news of progress, so there every request ends within its timeout.
+func TestACrowdedCoordinatorKeepsTheTimeoutInFormat5(t *testing.T) {
+	cfg := over(34, 2, sim.Path{RoundTrip: 50 * time.Millisecond})
+	cfg.Format, cfg.RequestTimeout, cfg.Quiet = 5, 2*time.Second, true
+	w := farCluster(t, cfg, 3)
+	calls := slices.Concat(w.flood(w.nodes[0], "a", 60), w.flood(w.nodes[1], "b", 60))
+	w.answered(cfg.RequestTimeout+100*time.Millisecond, calls...)
+	if failed := len(slices.DeleteFunc(slices.Clone(calls), (*sim.Call).OK)); failed == 0 || failed == len(calls) {
+		t.Errorf("%d of %d MSETs have failed, want some", failed, len(calls))
+	}
+}
