@@ -115,3 +115,21 @@ func TestThePartsOfAMergeDoNotPayForItsTimeInTheQueue(t *testing.T) {
 		}
 	}
 }
+
+func TestAShortWaitInTheQueueLeavesTheTimeoutForAStall(t *testing.T) {
+	for _, queued := range []time.Duration{time.Second, 2 * time.Second} {
+		n := newFollower(t)
+		cl := n.enqueue(func(r *request.Request) { r.Coordinated, r.Layout = true, request.AnyLayout }, "a")
+		sent, _ := n.admitted()
+		for cl.Failure == nil && n.now < time.Minute {
+			n.At(n.now + 100*time.Millisecond)
+			n.Tick()
+			if n.now <= queued {
+				n.HandleResponse(a, &wire.Response{ID: sent[0].ID, Outcome: request.Accepted})
+			}
+		}
+		if want := timeoutOfRequests + min(queued, maxPause); n.now != want {
+			t.Errorf("after %v in the queue, the request ends at %v, want %v", queued, n.now, want)
+		}
+	}
+}
