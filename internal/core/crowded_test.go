@@ -110,3 +110,35 @@ func TestACrowdedCoordinatorKeepsTheTimeoutInFormat5(t *testing.T) {
 		t.Errorf("%d of %d MSETs have failed, want some", failed, len(calls))
 	}
 }
+
+// The batches are central while a tablet is silent. They begin small, because the tablet may be back in a moment.
+func TestAStalledTabletCausesNoFullCentralBatch(t *testing.T) {
+	cfg := over(35, 16, sim.Path{RoundTrip: 4 * time.Millisecond})
+	cfg.Replicas, cfg.Quiet = 1, true
+	w := farCluster(t, cfg, 3)
+	n := w.Leader(0)
+	var stalled *sim.Machine
+	var own []string
+	var other string
+	for tab := range slots.Tablets() {
+		if l := w.Leader(tab); l == n {
+			own = append(own, key(tab))
+		} else {
+			stalled, other = l, key(tab)
+		}
+	}
+	resume := stalled.Pause()
+	calls := []*sim.Call{n.Coordinate(line("MSET", own[0], "1", other, "1"))}
+	w.run(10 * time.Millisecond)
+	for range 600 {
+		calls = append(calls, n.Coordinate(line("MSET", own[0], "1", own[1], "1")))
+	}
+	w.answered(time.Second, calls[1:]...)
+	if s := w.coordinatorStats(); s.Timeouts != 1 || s.Commands != 600 || s.Batches < 600/128 {
+		t.Errorf("%d commands in %d batches after %d timeouts", s.Commands, s.Batches, s.Timeouts)
+	}
+	resume()
+	for i, c := range calls {
+		w.want(fmt.Sprint("MSET ", i), w.reply(c), "+OK\r\n")
+	}
+}

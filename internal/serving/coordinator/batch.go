@@ -301,7 +301,7 @@ func (b *batch) tick() {
 	switch {
 	case silent:
 		c.stats.Timeouts++
-		c.silence.patience = min(c.silence.patience+1, maxPatience)
+		c.silence.patience, c.silence.doubtUntil = min(c.silence.patience+1, maxPatience), c.node.Now+doubtFor
 		c.cache = cache{}
 		b.fail()
 	case c.node.Now >= b.renewedAt+renewEvery && b.phase != preparing:

@@ -94,6 +94,8 @@ type silence struct {
 	patience int
 	tablets  []uint32
 	probing  []uint32 // those of them to which a request is under way
+	// doubtUntil is when batches may be full again although a tablet is still silent.
+	doubtUntil time.Duration
 }
 
 // limit returns how long a tablet may take for a request of a size.

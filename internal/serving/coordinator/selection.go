@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"cmp"
+	"time"
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
@@ -23,6 +24,10 @@ const (
 	scriptCommands = 16
 	// Up to fewCommands divisible commands join a central batch, which costs less than a batch of their own.
 	fewCommands = 32
+	// A tablet that has just fallen silent may only be slow. For doubtFor, batches take at most doubtCommands. A full central batch would
+	// mostly be wasted on the tablet's keys, and keep a busy coordinator from hearing the other tablets in time.
+	doubtFor      = time.Second
+	doubtCommands = 128
 )
 
 // mayDivide reports whether the tablets can evaluate commands now. Otherwise they would refuse, or might not answer.
@@ -73,6 +78,9 @@ func (b *batch) take(cfg *statemachine.DraftConfig) (divided bool) {
 	}
 	if divided {
 		room.commands, maxBytes = cmp.Or(c.dividing.commands, maxCommands), maxDividedBytes
+	}
+	if len(c.silence.tablets) > 0 && c.node.Now < c.silence.doubtUntil {
+		room.commands = doubtCommands
 	}
 	if c.retry.alone {
 		room.commands = 1

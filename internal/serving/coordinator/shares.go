@@ -35,7 +35,8 @@ type shares struct {
 	carrier *part
 	record  backlog.Share
 	rest    []byte
-	bytes   int // of the outputs so far
+	bytes   int           // of the outputs so far
+	limit   time.Duration // of the calls with the shares
 }
 
 // sendShares divides the batch, and sends each tablet its share.
@@ -59,6 +60,7 @@ func (b *batch) sendShares(cfg *statemachine.DraftConfig) {
 		p.prepared = true
 		k := b.await(b.request(p, &txn.Fetch{Batch: b.id, Reserve: txn.Keys, Share: &own}), bytes, func(k *call) { s.learn(p, k) })
 		k.limit += b.c.silence.limit(b.c.node.Links, 0) // the call is a fetch and a Prepare
+		s.limit = k.limit
 	}
 }
 
@@ -160,4 +162,5 @@ func (s *shares) joinAll() {
 		return
 	}
 	b.preparePart(s.carrier, txn.Prepare{Batch: b.id, Part: 1}, append(codec.AppendBlob(nil, s.history), s.rest...))
+	b.calls[0].limit = max(b.calls[0].limit, s.limit) // the record is about as large as all shares
 }
