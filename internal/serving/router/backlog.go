@@ -30,7 +30,7 @@ type backlog struct {
 	writes     []queuedWrite // oldest first
 	returned   []queuedWrite // parts of merged writes that were not executed; they precede the others
 	bytes      int           // weight of the writes that have left the backlog and not ended
-	progressAt time.Duration // when a write has last ended with replies
+	progressAt time.Duration // when a write has last ended with replies, or renewed its timeout at the coordinator
 	apartUntil time.Duration // no writes are merged before, because the leader has refused a merged one
 	listed     bool          // the route is in Router.backlogged
 }

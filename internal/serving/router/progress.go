@@ -6,18 +6,18 @@ import "time"
 // regularly answers the waiting requests with request.Accepted. That can renew their timeouts. They are not sent again meanwhile, which would
 // slow the coordinator further.
 
-// maxPause bounds what a short wait in the queue adds to the timeout.
-const maxPause = 1500 * time.Millisecond
+// maxCredit bounds what a short wait in the queue adds to the timeout. Clients are advised to wait a second longer than the node.
+const maxCredit = 800 * time.Millisecond
 
-// MovedUp implements coordinator.Patient. The timeout pauses at first, and begins anew once the request has moved up for half of it.
-// A request that has lost more than half in an outage gets neither: it must end before its client gives up and sends it again.
+// MovedUp implements coordinator.Patient. The timeout grows a little at first, and begins anew once the request has moved up for half
+// of it. A request that has lost more than half in an outage before gets neither: it must end before its client gives up and sends it again.
 func (q *pendingRequest) MovedUp() {
 	if !q.underWay() {
 		return
 	}
 	r := q.router
-	if q.moving < maxPause && q.deadline-q.newsAt >= r.cfg.Timeout/2 {
-		q.deadline += min(r.now-q.newsAt, maxPause-q.moving)
+	if q.moving < maxCredit && q.deadline-q.newsAt >= r.cfg.Timeout/2 {
+		q.deadline += min(r.now-q.newsAt, maxCredit-q.moving)
 	}
 	q.moving, q.newsAt = q.moving+r.now-q.newsAt, r.now
 	if m, ok := q.req.Owner.(*merged); ok {

@@ -117,7 +117,7 @@ func TestThePartsOfAMergeDoNotPayForItsTimeInTheQueue(t *testing.T) {
 }
 
 func TestAShortWaitInTheQueueLeavesTheTimeoutForAStall(t *testing.T) {
-	for _, queued := range []time.Duration{time.Second, 2 * time.Second} {
+	for _, queued := range []time.Duration{500 * time.Millisecond, 2 * time.Second} {
 		n := newFollower(t)
 		cl := n.enqueue(func(r *request.Request) { r.Coordinated, r.Layout = true, request.AnyLayout }, "a")
 		sent, _ := n.admitted()
@@ -128,7 +128,7 @@ func TestAShortWaitInTheQueueLeavesTheTimeoutForAStall(t *testing.T) {
 				n.HandleResponse(a, &wire.Response{ID: sent[0].ID, Outcome: request.Accepted})
 			}
 		}
-		if want := timeoutOfRequests + min(queued, maxPause); n.now != want {
+		if want := timeoutOfRequests + min(queued, maxCredit); n.now != want {
 			t.Errorf("after %v in the queue, the request ends at %v, want %v", queued, n.now, want)
 		}
 	}
