@@ -294,14 +294,14 @@ func (b *batch) tick() {
 		if leader, _ := c.node.Router.Leader(k.tablet); c.node.Links.To(leader).Occupied && c.silence.mayExtend(k) {
 			k.extend(c.node.Now) // the request or its answer may be a long message, or wait for one
 		} else {
-			c.silence.note(k.tablet)
+			c.silence.note(k.tablet, c.node.Now)
 			silent = true
 		}
 	}
 	switch {
 	case silent:
 		c.stats.Timeouts++
-		c.silence.patience, c.silence.doubtUntil = min(c.silence.patience+1, maxPatience), c.node.Now+doubtFor
+		c.silence.patience = min(c.silence.patience+1, maxPatience)
 		c.cache = cache{}
 		b.fail()
 	case c.node.Now >= b.renewedAt+renewEvery && b.phase != preparing:
@@ -317,7 +317,7 @@ func (b *batch) tick() {
 
 // unanswered repeats the batch without the tablet of a call that has failed.
 func (b *batch) unanswered(k *call) {
-	b.c.silence.note(k.tablet)
+	b.c.silence.note(k.tablet, b.c.node.Now)
 	b.c.stats.Timeouts++
 	b.fail()
 }

@@ -118,7 +118,9 @@ func (s *silence) heard(k *call, now time.Duration) {
 }
 
 // note notes that a tablet has not answered.
-func (s *silence) note(t uint32) { s.tablets = append(without(s.tablets, t), t) }
+func (s *silence) note(t uint32, now time.Duration) {
+	s.tablets, s.doubtUntil = append(without(s.tablets, t), t), now+doubtFor
+}
 
 func without(list []uint32, t uint32) []uint32 {
 	return slices.DeleteFunc(list, func(other uint32) bool { return other == t })
