@@ -99,8 +99,12 @@ func TestMessagesOfLeaderAndCoordinatorKeepTheirOrder(t *testing.T) {
 func TestMessagesKeepTheirOrderInAHandover(t *testing.T) {
 	const writes = 40
 	const script = "redis.call('publish', 'numbers', redis.call('incr', KEYS[1]))"
-	for seed := range uint64(4) {
-		w := newRing(t, 970+seed, 3)
+	for seed := range uint64(8) {
+		cfg := sim.Config{Seed: 970 + seed}
+		if seed >= 4 {
+			cfg.Format = 5 // there the next leader does not repeat the messages of the last one
+		}
+		w := newCluster(t, cfg, 3)
 		old := w.Leader(0)
 		via := w.nodes[(slices.Index(w.nodes, old)+1)%3]
 		var got, want []string
