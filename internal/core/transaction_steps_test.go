@@ -281,3 +281,22 @@ func TestARetryNamesAnUnknownTablet(t *testing.T) {
 	})
 	w.until(time.Second, "the coordinator knows the tablet", func() bool { return leader.Core().Slots().Tablet(upper) == upper })
 }
+
+// The first call of a script needs several requests. Between far nodes, it would time out if each of them waited for a batch.
+func TestStoringAScriptDoesNotWaitForLockedKeys(t *testing.T) {
+	w := newRing(t, 5, 3)
+	leader, others := w.nodesOf(tabletSlots)
+	b := w.fetchByHand(others[0], tabletSlots)
+	b.mustPrepare()
+	load := others[0].Submit(&request.Request{
+		Tablet: tabletSlots, TabletEnd: slots.Range(tabletSlots).End, Write: true, Commands: []request.Command{request.NewCommand([]byte("_loadscript"), []byte("return 7"))},
+	})
+	digest := strings.Fields(w.reply(load))[1]
+	if leader.Core().Replica(tabletSlots).Locks() == nil {
+		t.Fatalf("the script was stored after %v, when the locks had ended", load.Took)
+	}
+	w.want("the commit", b.commit(), ":1\r\n")
+	b.finish(true)
+	w.want("the script", w.plain(leader, "EVALSHA", digest, "1", b.key), ":7\r\n")
+	w.want("the key", w.plain(leader, "GET", b.key), bulk("new"))
+}

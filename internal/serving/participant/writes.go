@@ -1,6 +1,7 @@
 package participant
 
 import (
+	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/hint"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
@@ -61,7 +62,7 @@ func (p *Participant) Admit(g *tablet.Group, r *tablet.Request) (o request.Outco
 // blocks reports whether commands have to wait. uncertain is set if they may meet a lock only when they are applied.
 func (t *tabletState) blocks(commands []request.Command) (blocked, uncertain bool) {
 	r, locks := &t.reservation, t.group.Locks()
-	if r.kind == txn.Whole || locks != nil && (locks.Whole || statemachine.ConcernsAllSlots(commands) && !hint.IsMerge(commands)) {
+	if r.kind == txn.Whole || locks != nil && (locks.Whole || statemachine.ConcernsAllSlots(commands) && !hint.IsMerge(commands) && !loadsScript(commands)) {
 		return true, false
 	}
 	for i := range commands {
@@ -75,6 +76,13 @@ func (t *tabletState) blocks(commands []request.Command) (blocked, uncertain boo
 		uncertain = uncertain || c.UsesOtherKeys()
 	}
 	return false, uncertain
+}
+
+var loadScript = command.Find([]byte("_loadscript"))
+
+// loadsScript reports whether a write only stores the text of a script, which uses no key.
+func loadsScript(commands []request.Command) bool {
+	return len(commands) == 1 && commands[0].Spec == loadScript
 }
 
 // keep returns a copy of a write. Its sender may reuse the commands when it gives up.
