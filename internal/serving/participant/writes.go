@@ -1,7 +1,6 @@
 package participant
 
 import (
-	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/hint"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
@@ -78,11 +77,9 @@ func (t *tabletState) blocks(commands []request.Command) (blocked, uncertain boo
 	return false, uncertain
 }
 
-var loadScript = command.Find([]byte("_loadscript"))
-
 // loadsScript reports whether a write only stores the text of a script, which uses no key.
 func loadsScript(commands []request.Command) bool {
-	return len(commands) == 1 && commands[0].Spec == loadScript
+	return len(commands) == 1 && commands[0].Spec != nil && commands[0].Spec.Name == "_loadscript"
 }
 
 // keep returns a copy of a write. Its sender may reuse the commands when it gives up.
