@@ -9,44 +9,56 @@ import (
 )
 
 var (
-	// ErrSaving is returned by Begin while a backup is under way. It has the words of Redis.
+	// ErrSaving is returned by Begin for a BGSAVE while another one is under way. It has the words of Redis.
 	//lint:ignore ST1005 clients compare the text
 	ErrSaving = errors.New("Background save already in progress") //nolint:staticcheck // as above
 	// errSaverStopped is returned by Begin after Stop.
 	errSaverStopped = errors.New("this node is stopping")
 )
 
-// Saver makes a backup when a client sends SAVE or BGSAVE: one at a time, without a queue. It knows nothing of backups, because the
-// binary gives it a function that makes one. Any goroutine may use it, and its lock is a leaf.
+// Reason is the cause of a save.
+type Reason uint8
+
+// The reasons.
+const (
+	// ForSave is for a client that waits.
+	ForSave Reason = iota
+	// ForBGSave is for a client that may poll LASTSAVE. So the save begins in a later second than the latest one.
+	ForBGSave
+	reasons
+)
+
+// Saver makes the saves for SAVE and BGSAVE, one at a time. Each serves all requests that have arrived before it begins. The Saver knows
+// nothing of backups, because the binary gives it a function that makes one. Any goroutine may use it.
 type Saver struct {
 	take   func(context.Context) error
 	log    *slog.Logger
 	warned sync.Once
-	jobs   chan *Save // capacity 1: the job that Run has not taken yet
+	wake   chan struct{} // capacity 1: Run must look at waiting again
 
-	mu      sync.Mutex
-	running *Save // guarded by mu
-	stopped bool  // guarded by mu
+	mu               sync.Mutex     // it is taken before the lock of a function latest
+	waiting, running [reasons]*Save // guarded by mu
+	interrupt        func()         // guarded by mu: ends the running save
+	told             int64          // guarded by mu: the latest result of LastSave, or -1
+	stopped          bool           // guarded by mu
 }
 
-// Save is one backup.
+// Save stands for the requests with one reason that share a save.
 type Save struct {
-	begun, notBefore time.Time
-	ctx              context.Context
-	cancel           context.CancelFunc
+	asked, notBefore time.Time
 	done             chan struct{}
 	err              error // set before done is closed
 }
 
-// NewSaver returns a Saver that makes each backup with take. If take is nil, it saves nothing.
+// NewSaver returns a Saver that makes each save with take. If take is nil, it saves nothing.
 func NewSaver(take func(context.Context) error, log *slog.Logger) *Saver {
-	return &Saver{take: take, log: log, jobs: make(chan *Save, 1)}
+	return &Saver{take: take, log: log, wake: make(chan struct{}, 1), interrupt: func() {}, told: -1}
 }
 
-// Begin begins a backup. lastSave is the Unix time of the latest one. Scripts wait for LASTSAVE to change, so the new backup begins in
-// a later second. A Saver that saves nothing returns a Save that has succeeded, and logs a warning the first time.
-func (s *Saver) Begin(lastSave int64) (*Save, error) {
-	j := &Save{begun: time.Now(), notBefore: time.Unix(lastSave+1, 0), done: make(chan struct{})}
+// Begin asks for a save that begins after this call. latest returns the Unix time of the latest one. A Saver that saves nothing returns
+// a Save that has succeeded, and logs a warning the first time.
+func (s *Saver) Begin(why Reason, latest func() int64) (*Save, error) {
+	j := &Save{asked: time.Now(), done: make(chan struct{})}
 	if s.take == nil {
 		s.warned.Do(func() {
 			s.log.Warn("SAVE and BGSAVE save nothing, and LASTSAVE does not change: every acknowledged write is on disk already. With --backup-to they make a backup")
@@ -59,16 +71,42 @@ func (s *Saver) Begin(lastSave int64) (*Save, error) {
 	switch {
 	case s.stopped:
 		return nil, errSaverStopped
-	case s.running != nil:
+	case why == ForBGSave && s.oldest(why) != nil:
 		return nil, ErrSaving
+	case s.waiting[why] != nil:
+		return s.waiting[why], nil
+	case why == ForBGSave:
+		last := latest()
+		j.notBefore = j.asked.Add(min(time.Unix(last+1, 0).Sub(j.asked), time.Second)) // a backup may have the time of another clock
+		if s.told < 0 {
+			s.told = last
+		}
 	}
-	j.ctx, j.cancel = context.WithCancel(context.Background())
-	s.running = j
-	s.jobs <- j
+	s.waiting[why] = j
+	s.notify()
 	return j, nil
 }
 
-// Wait returns the outcome of the backup, or the error of ctx if that ends first.
+func (s *Saver) notify() {
+	select {
+	case s.wake <- struct{}{}:
+	default:
+	}
+}
+
+// oldest returns the oldest unfinished Save with one of some reasons, or nil. The caller holds mu.
+func (s *Saver) oldest(among ...Reason) (found *Save) {
+	for _, why := range among {
+		for _, j := range []*Save{s.running[why], s.waiting[why]} {
+			if j != nil && (found == nil || j.asked.Before(found.asked)) {
+				found = j
+			}
+		}
+	}
+	return found
+}
+
+// Wait returns the outcome of the save, or the error of ctx if that ends first.
 func (j *Save) Wait(ctx context.Context) error {
 	select {
 	case <-j.done:
@@ -78,63 +116,107 @@ func (j *Save) Wait(ctx context.Context) error {
 	}
 }
 
-// Running returns for how long a backup has been under way, and whether there is one.
-func (s *Saver) Running() (time.Duration, bool) {
+// LastSave returns the reply to LASTSAVE. During a BGSAVE it repeats the last reply, because a script takes any change for the end of its
+// own save, and an earlier save may lack the script's writes.
+func (s *Saver) LastSave(latest func() int64) int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.running == nil {
-		return 0, false
+	if s.oldest(ForBGSave) == nil {
+		s.told = latest()
 	}
-	return time.Since(s.running.begun), true
+	return s.told
 }
 
-// Cancel interrupts the backup that is under way and returns it, or nil if there is none.
-func (s *Saver) Cancel() *Save {
+// Running returns for how long a save with one of some reasons has been under way, and whether there is one.
+func (s *Saver) Running(among ...Reason) (time.Duration, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.running != nil {
-		s.running.cancel()
+	if j := s.oldest(among...); j != nil {
+		return time.Since(j.asked), true
 	}
-	return s.running
+	return 0, false
 }
 
-// Stop refuses further backups and interrupts the present one. It waits until that has deleted its files, or until ctx ends.
-func (s *Saver) Stop(ctx context.Context) {
+// Cancel interrupts the running save, and fails those that wait.
+func (s *Saver) Cancel() {
 	s.mu.Lock()
-	s.stopped = true
-	s.mu.Unlock()
-	if j := s.Cancel(); j != nil {
-		_ = j.Wait(ctx) // Run logs the outcome
-	}
+	defer s.mu.Unlock()
+	s.interrupt()
+	finish(&s.waiting, context.Canceled)
 }
 
-// Run makes the backups until ctx ends.
-func (s *Saver) Run(ctx context.Context) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case j := <-s.jobs:
-			release := context.AfterFunc(ctx, j.cancel)
-			s.run(j)
-			release()
+func finish(saves *[reasons]*Save, err error) {
+	for why, j := range saves {
+		if j != nil {
+			j.err, saves[why] = err, nil
+			close(j.done)
 		}
 	}
 }
 
-func (s *Saver) run(j *Save) {
-	defer j.cancel()
-	select {
-	case <-time.After(min(time.Until(j.notBefore), time.Second)): // the latest backup may have the time of another clock
-		j.err = s.take(j.ctx)
-	case <-j.ctx.Done():
-		j.err = j.ctx.Err()
-	}
-	if j.err != nil {
-		s.log.Error("the backup for SAVE or BGSAVE has failed", "error", j.err)
-	}
+// Stop refuses further saves and cancels the present ones. It waits until the running one has deleted its files, or until ctx ends.
+func (s *Saver) Stop(ctx context.Context) {
 	s.mu.Lock()
-	s.running = nil
+	s.stopped = true
 	s.mu.Unlock()
-	close(j.done)
+	s.Cancel()
+	s.awaitRunning(ctx)
+}
+
+// awaitRunning waits for the end of the running save, or for that of ctx.
+func (s *Saver) awaitRunning(ctx context.Context) {
+	s.mu.Lock()
+	running := s.running
+	s.mu.Unlock()
+	for _, j := range running {
+		if j != nil {
+			_ = j.Wait(ctx) // Run logs the outcome
+		}
+	}
+}
+
+// Run makes the saves until ctx ends.
+func (s *Saver) Run(ctx context.Context) {
+	for ctx.Err() == nil {
+		saving, later := s.next(ctx)
+		if saving == nil {
+			select {
+			case <-ctx.Done():
+			case <-s.wake:
+			case <-later:
+			}
+			continue
+		}
+		err := s.take(saving)
+		if err != nil {
+			s.log.Error("the backup for SAVE or BGSAVE has failed", "error", err)
+		}
+		s.mu.Lock()
+		s.interrupt()
+		if s.running[ForBGSave] != nil {
+			s.told = -1 // its script must see the change, also if the next BGSAVE comes first
+		}
+		finish(&s.running, err)
+		s.mu.Unlock()
+	}
+}
+
+// next moves the requests that are due to running, and returns the context of their save. If there are none, the context is nil, and
+// later tells when one becomes due.
+func (s *Saver) next(ctx context.Context) (saving context.Context, later <-chan time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for why, j := range s.waiting {
+		switch {
+		case j == nil:
+		case time.Now().Before(j.notBefore):
+			later = time.After(time.Until(j.notBefore))
+		default:
+			s.running[why], s.waiting[why] = j, nil
+		}
+	}
+	if s.running != [reasons]*Save{} {
+		saving, s.interrupt = context.WithCancel(ctx)
+	}
+	return saving, later
 }

@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"errors"
 	"net"
 	"sync"
 	"time"
@@ -109,24 +108,17 @@ func (d *Dump) keepWrites(reset func()) {
 // saveForShutdown interrupts a save that is under way, and waits for a new one.
 func (d *Dump) saveForShutdown() error {
 	s := d.srv
-	for {
-		save, err := s.cfg.Saver.Begin(0)
-		if errors.Is(err, operator.ErrSaving) && s.stopping.Err() == nil {
-			if earlier := s.cfg.Saver.Cancel(); earlier != nil {
-				_ = earlier.Wait(s.stopping) // the new save replaces it
-			}
-			continue
-		}
-		if err == nil {
-			err = save.Wait(s.stopping)
-		}
-		if err == nil {
-			d.mu.Lock()
-			d.stopped = true
-			d.mu.Unlock()
-		}
-		return err
+	s.cfg.Saver.Cancel()
+	save, err := s.cfg.Saver.Begin(operator.ForSave, s.savedAt)
+	if err == nil {
+		err = save.Wait(s.stopping)
 	}
+	if err == nil {
+		d.mu.Lock()
+		d.stopped = true
+		d.mu.Unlock()
+	}
+	return err
 }
 
 // OwesSave reports whether clients have written during the save of a SHUTDOWN SAVE. Call it when the node has stopped. d may be nil.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/cluster/pubsub"
+	"github.com/quorddb/quord/internal/front/operator"
 	"github.com/quorddb/quord/internal/front/process"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/record"
@@ -170,15 +171,15 @@ func human(n uint64) string {
 func (p *infoText) writePersistence() {
 	f := p.srv.backend.Metrics()
 	saving, savingFor := 0, int64(-1)
-	if took, running := p.srv.cfg.Saver.Running(); running { // first, so that an ended backup is in lastSave
+	if took, running := p.srv.cfg.Saver.Running(operator.ForSave, operator.ForBGSave); running { // first, so that an ended backup is in lastSave
 		saving, savingFor = 1, int64(took.Seconds())
 	}
-	status, save := "ok", p.srv.lastSave()
+	status, savedAt, save := "ok", p.srv.cfg.Saver.LastSave(p.srv.savedAt), p.srv.lastSave()
 	if f.Fault != "" {
 		status = "err"
 	}
 	p.lines("loading", 0, "async_loading", 0, "rdb_changes_since_last_save", save.changes, "rdb_bgsave_in_progress", saving,
-		"rdb_last_save_time", save.at, "rdb_last_bgsave_status", save.status, "rdb_last_bgsave_time_sec", save.seconds,
+		"rdb_last_save_time", savedAt, "rdb_last_bgsave_status", save.status, "rdb_last_bgsave_time_sec", save.seconds,
 		"rdb_current_bgsave_time_sec", savingFor, "aof_enabled", 1, "aof_rewrite_in_progress", 0, "aof_rewrite_scheduled", 0,
 		"aof_last_rewrite_time_sec", -1, "aof_current_rewrite_time_sec", -1, "aof_last_bgrewrite_status", "ok",
 		"aof_last_write_status", status, "aof_current_size", f.StoreBytes)

@@ -1,6 +1,9 @@
 package server
 
-import "github.com/quorddb/quord/internal/redis/resp"
+import (
+	"github.com/quorddb/quord/internal/front/operator"
+	"github.com/quorddb/quord/internal/redis/resp"
+)
 
 // lastSave is the latest backup in the terms of LASTSAVE and INFO.
 type lastSave struct {
@@ -21,13 +24,16 @@ func (p *parameters) lastSave() lastSave {
 	return s
 }
 
+// savedAt returns the Unix time of the latest save or backup.
+func (s *Server) savedAt() int64 { return s.lastSave().at }
+
 func (c *session) lastSave(_ [][]byte, out []byte) []byte {
-	return resp.AppendInt(out, c.srv.lastSave().at)
+	return resp.AppendInt(out, c.srv.cfg.Saver.LastSave(c.srv.savedAt))
 }
 
 // save implements SAVE. Only this client waits for the backup.
 func save(c *session, _ [][]byte, out []byte) []byte {
-	backup, err := c.srv.cfg.Saver.Begin(c.srv.lastSave().at)
+	backup, err := c.srv.cfg.Saver.Begin(operator.ForSave, c.srv.savedAt)
 	if err == nil {
 		err = backup.Wait(c.srv.stopping)
 	}
@@ -41,14 +47,15 @@ func save(c *session, _ [][]byte, out []byte) []byte {
 func bgSave(c *session, args [][]byte, out []byte) []byte {
 	switch {
 	case len(args) == 2 && is(args[1], "cancel"):
-		if c.srv.cfg.Saver.Cancel() == nil {
+		if _, running := c.srv.cfg.Saver.Running(operator.ForSave, operator.ForBGSave); !running {
 			return resp.AppendError(out, "ERR Background saving is currently not in progress or scheduled")
 		}
+		c.srv.cfg.Saver.Cancel()
 		return resp.AppendSimple(out, "Background saving cancelled")
 	case len(args) > 2 || len(args) == 2 && !is(args[1], "schedule"):
 		return resp.AppendError(out, errSyntax)
 	}
-	if _, err := c.srv.cfg.Saver.Begin(c.srv.lastSave().at); err != nil {
+	if _, err := c.srv.cfg.Saver.Begin(operator.ForBGSave, c.srv.savedAt); err != nil {
 		return resp.AppendError(out, "ERR "+err.Error())
 	}
 	return resp.AppendSimple(out, "Background saving started")
