@@ -21,8 +21,9 @@ const (
 	Format3 = "934b3168"
 	Format4 = "a4f2ccf9"
 	Format5 = "a21e93cd"
+	Format6 = "fbdd9260"
 
-	LastRelease = Format5
+	LastRelease = Format6
 )
 
 // Release returns the path of the quord binary of an earlier commit. It builds the binary from the history of the

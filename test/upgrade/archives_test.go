@@ -37,7 +37,7 @@ func TestAnArchiveContinuesAcrossVersions(t *testing.T) {
 		archiveDuring(t, c, binary, dest, change)
 	}
 	old := startSingle(t, cluster.LastRelease).Nodes[0]
-	release5.run(t, "restore", dest, "--at", "latest", "--addr", old.Addr)
+	release6.run(t, "restore", dest, "--at", "latest", "--addr", old.Addr)
 	wantLines(t, "restored by the release", contents(t, old, "*"), contents(t, n, "*"))
 
 	must(t, n.Restart(step(t, "upgrading"), today))

@@ -14,7 +14,7 @@ func TestAStandbyMustBeRaisedForALongBitmap(t *testing.T) {
 	home := prepare(t, cluster.Config{Nodes: 1})
 	must(t, home.StartAll(step(t, "starting the source")))
 	away, dest := prepare(t, cluster.Config{Nodes: 1}), t.TempDir()
-	unpack(t, away, promotedArchive)
+	unpack(t, away, release5.standbyFile("promoted.tar.zst"))
 	resume(t, away)
 	source, spare := home.Nodes[0], away.Nodes[0]
 	must(t, connect(t, source, 0).SetBit(t.Context(), "filter", 401414245, 1).Err())

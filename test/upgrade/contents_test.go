@@ -58,6 +58,9 @@ func (r reader) parts(kind string) (parts []string) {
 	ctx, c, key := r.ctx, r.c, r.key
 	switch kind {
 	case "string":
+		if length := got(r, c.StrLen(ctx, key)); length > 32<<20 {
+			return r.bits(length)
+		}
 		return []string{got(r, c.Get(ctx, key))}
 	case "list":
 		return got(r, c.LRange(ctx, key, 0, -1))
@@ -78,13 +81,40 @@ func (r reader) parts(kind string) (parts []string) {
 	case "ReJSON-RL":
 		return []string{fmt.Sprint(got(r, c.Do(ctx, "json.get", key)))}
 	case "MBbloom--":
-		for chunk := got(r, c.BFScanDump(ctx, key, 0)); chunk.Iter != 0; chunk = got(r, c.BFScanDump(ctx, key, chunk.Iter)) {
-			parts = append(parts, chunk.Data)
-		}
+		return r.chunks("bf.scandump")
+	case "MBbloomCF":
+		return r.chunks("cf.scandump")
+	case "CMSk-TYPE":
+		return r.chunks("cms.scandump")
+	case "TopK-TYPE":
+		return r.chunks("topk.scandump")
 	default:
 		r.t.Fatalf("key %q has the type %s", key, kind)
 	}
 	return parts
+}
+
+// bits returns the length of a bitmap that is too long for a reply, and the positions of its ones.
+func (r reader) bits(length int64) []string {
+	parts := []string{fmt.Sprint(length)}
+	for from := int64(0); from < 8*length; from++ {
+		if from = got(r, r.c.BitPosSpan(r.ctx, r.key, 1, from, -1, "bit")); from < 0 {
+			break
+		}
+		parts = append(parts, fmt.Sprint(from))
+	}
+	return parts
+}
+
+// chunks returns the header and the chunks of a filter or a sketch.
+func (r reader) chunks(scanDump string) (parts []string) {
+	for cursor := any(0); ; {
+		chunk := got(r, r.c.Do(r.ctx, scanDump, r.key, cursor)).([]any)
+		if cursor = chunk[0]; cursor == int64(0) {
+			return parts
+		}
+		parts = append(parts, chunk[1].(string))
+	}
 }
 
 // stream returns the entries, groups, consumers and pending entries of a stream.

@@ -26,11 +26,12 @@ var (
 	release3 = release{3, cluster.Format3}
 	release4 = release{4, cluster.Format4}
 	release5 = release{5, cluster.Format5}
+	release6 = release{6, cluster.Format6}
 )
 
 // eachRelease runs a subtest for each release.
 func eachRelease(t *testing.T, test func(*testing.T, release)) {
-	for _, r := range []release{release1, release2, release3, release4, release5} {
+	for _, r := range []release{release1, release2, release3, release4, release5, release6} {
 		t.Run(fmt.Sprint("format ", r.format), func(t *testing.T) { test(t, r) })
 	}
 }
@@ -40,7 +41,8 @@ const newest = int(format.Newest)
 
 // archive holds the directories of three nodes. They were killed with entries in their logs that none of them had applied, and with
 // keys that had two seconds left. From format 2 on they also have locks and hints that wait, from format 3 on a move of keys
-// under way, from format 4 on blob files, remembered deletions and indexes, and from format 5 on marks of plain strings.
+// under way, from format 4 on blob files, remembered deletions and indexes, from format 5 on marks of plain strings, and from format 6 on sketches
+// and long bitmaps.
 func (r release) archive() string { return fmt.Sprintf("testdata/format%d.tar.zst", r.format) }
 
 // listing has the lines of everything, as the release serves it from the archive.
@@ -162,6 +164,9 @@ func (of release) everything(t *testing.T, c *cluster.Cluster, n *cluster.Node) 
 	if of.format >= 5 {
 		lines = append(lines, gainsOfFormat5(t, c, n)...)
 	}
+	if of.format >= 6 {
+		lines = append(lines, gainsOfFormat6(t, c, n)...)
+	}
 	return append(lines, fmt.Sprint("setting ", got(r, r.c.ConfigGet(r.ctx, "maxmemory-policy"))))
 }
 
@@ -180,6 +185,10 @@ elseif kind == 'ReJSON-RL' then
 	return redis.call('json.del', key, '$.added')
 elseif kind == 'MBbloom--' then
 	return 1 - redis.call('bf.add', key, 'e1')
+elseif kind == 'MBbloomCF' or kind == 'CMSk-TYPE' or kind == 'TopK-TYPE' then
+	local copied = redis.call('copy', key, 'added')
+	redis.call('rename', 'added', key)
+	return copied
 elseif kind == 'list' then
 	redis.call('rpush', key, 'added')
 	return redis.call('lrem', key, -1, 'added')

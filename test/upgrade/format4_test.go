@@ -2,7 +2,6 @@ package upgrade
 
 import (
 	"fmt"
-	"net"
 	"os"
 	"strings"
 	"testing"
@@ -83,48 +82,4 @@ func TestAKeptLogOfFormat4IsUsed(t *testing.T) {
 	if strings.Contains(string(log), "snapshot installed") {
 		t.Errorf("%s has got a copy of the tablet", late.Name)
 	}
-}
-
-// standaloneArchive holds the directory of a `quord redis-server` that has imported dump.rdb, has changed its keys, and was killed.
-func (r release) standaloneArchive() string {
-	return fmt.Sprintf("testdata/format%d.redis-server.tar.zst", r.format)
-}
-
-// standaloneListing has its contents.
-func (r release) standaloneListing() string {
-	return fmt.Sprintf("testdata/format%d.redis-server.txt", r.format)
-}
-
-// A user who changes the version of `quord redis-server` finds the latest data, and not that of the dump.rdb beside it.
-func TestADirectoryOfRedisServerServesAllData(t *testing.T) {
-	t.Parallel()
-	for _, r := range []release{release4, release5} {
-		t.Run(fmt.Sprint("format ", r.format), r.wantStandaloneServed)
-	}
-}
-
-func (r release) wantStandaloneServed(t *testing.T) {
-	t.Parallel()
-	c := prepare(t, cluster.Config{Nodes: 1})
-	unpack(t, c, r.standaloneArchive())
-	today, err := cluster.Binary()
-	must(t, err)
-	n := c.Nodes[0]
-	for _, when := range []string{"after the start", "after writes and a kill"} {
-		s := startStandalone(t, today, n)
-		wantLines(t, when, contents(t, n, "*"), listed(t, r.standaloneListing()))
-		rewrite(t, n)
-		must(t, s.Kill())
-	}
-}
-
-// startStandalone runs `redis-server` of a binary with the directory, the address and the log of a node.
-func startStandalone(t *testing.T, binary string, n *cluster.Node) *cluster.Server {
-	t.Helper()
-	host, port, err := net.SplitHostPort(n.Addr)
-	must(t, err)
-	s, err := cluster.StartServer(step(t, "starting redis-server"), n.Addr, n.Log, binary, "redis-server", "--bind", host, "--port", port, "--dir", n.Dir)
-	must(t, err)
-	t.Cleanup(func() { must(t, s.Kill()) })
-	return s
 }

@@ -90,7 +90,7 @@ func sendGenerated(ctx context.Context, nodes *workload.Nodes, from release, tag
 		}
 		commands := gen.New(gen.Config{
 			Seed: seed, Keys: generatedKeys, Tag: tag, Group: group, Now: time.Now().UnixMilli(), MaxValue: 64 << 10, Valkey: true, Large: true,
-			Format2: from.format >= 2, Format3: from.format >= 3,
+			Format2: from.format >= 2, Format3: from.format >= 3, Commands6: from.format >= 6,
 		})
 		for batch := 0; batch < 30 && ctx.Err() == nil; batch++ {
 			client := nodes.Random()

@@ -16,7 +16,7 @@ func TestNewerDataDoesNoHarmInFormat5(t *testing.T) {
 	t.Parallel()
 	newer, older := prepare(t, cluster.Config{Nodes: 1}), prepare(t, cluster.Config{Nodes: 1})
 	must(t, newer.StartAll(step(t, "starting the source")))
-	unpack(t, older, promotedArchive)
+	unpack(t, older, release5.standbyFile("promoted.tar.zst"))
 	resume(t, older)
 	ctx, from, to := t.Context(), connect(t, newer.Nodes[0], 0), connect(t, older.Nodes[0], 0)
 	must(t, to.Do(ctx, "FT.CREATE", "i", "PREFIX", 1, "own", "SCHEMA", "a", "NUMERIC").Err())

@@ -9,7 +9,8 @@ case $format in
   3) commit=934b3168 ;;
   4) commit=a4f2ccf9 ;;
   5) commit=a21e93cd ;;
-  *) echo "record: the format is '$format': want 1 to 5" >&2 && exit 2 ;;
+  6) commit=fbdd9260 ;;
+  *) echo "record: the format is '$format': want 1 to 6" >&2 && exit 2 ;;
 esac
 shift
 root=$(git -C "$(dirname "$0")" rev-parse --show-toplevel)
@@ -22,7 +23,7 @@ cp -r "$recorder"/*.go "$recorder/format$format"/*.go "$recorder/cases" "$tree/r
 if [[ $format == 1 ]]; then # its packages are not in the folders of their layers
   sed -i -E 's#/internal/(base|redis|replica|storage)/#/internal/#' "$tree"/recorder/*.go
 fi
-for since in 2 3 4; do
+for since in 2 3 4 5; do
   if ((format >= since)); then cp "$recorder/since$since"/*.go "$tree/recorder"; fi
 done
 GOARCH=amd64 GOAMD64=v1 go -C "$tree" run -trimpath ./recorder \

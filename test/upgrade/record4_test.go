@@ -4,11 +4,9 @@ package upgrade
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -103,39 +101,4 @@ func TestRecordFormat4KeptLog(t *testing.T) {
 		}))
 	}
 	pack(t, c, keptLogArchive)
-}
-
-func TestRecordFormat4RedisServer(t *testing.T) { recordStandalone(t, release4) }
-
-func TestRecordFormat5RedisServer(t *testing.T) { recordStandalone(t, release5) }
-
-func recordStandalone(t *testing.T, r release) {
-	binary, err := cluster.Release(r.commit)
-	must(t, err)
-	c := prepare(t, cluster.Config{Nodes: 1})
-	n := c.Nodes[0]
-	must(t, os.Mkdir(n.Dir, 0o755))
-	redis, err := cluster.StartRedis(step(t, "starting Redis"), n.Addr, n.Dir, "--logfile", "/dev/null")
-	must(t, err)
-	w := writer{t, n, 0}
-	for _, line := range []string{"mset imported 1 changed old deleted 1", "rpush list a b c", "hset hash f 1", "xadd stream 1-1 f v", "save"} {
-		w.line(line)
-	}
-	must(t, redis.Kill())
-	logs, err := filepath.Glob(filepath.Join(n.Dir, "*.log"))
-	must(t, err)
-	must(t, os.Remove(logs[0]))
-	saved := time.Now().Truncate(time.Second) // the node notes this time, and tar keeps only seconds
-	must(t, os.Chtimes(filepath.Join(n.Dir, "dump.rdb"), saved, saved))
-
-	s := startStandalone(t, binary, n)
-	for _, line := range []string{"set changed new", "del deleted", "lpop list"} {
-		w.line(line)
-	}
-	w.allTypes("later:", 150)
-	writer{t, n, 3}.newTypes("", 3)
-	lines := contents(t, n, "*")
-	must(t, s.Kill())
-	pack(t, c, r.standaloneArchive())
-	must(t, os.WriteFile(r.standaloneListing(), []byte(strings.Join(lines, "\n")+"\n"), 0o644))
 }

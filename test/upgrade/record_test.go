@@ -43,6 +43,7 @@ func startRecording(t *testing.T, cfg cluster.Config) *cluster.Cluster {
 // pack writes the directories to an archive. The window of zstd is long enough to store the same data of three nodes once.
 func pack(t *testing.T, c *cluster.Cluster, archive string) {
 	args := []string{"-c", "-C", c.Dir, "--owner=0", "--group=0", "--numeric-owner", "--sort=name", "--exclude=BALLAST*"}
+	args = append(args, "--format=posix", "--pax-option=delete=atime,delete=ctime") // with the nanoseconds, which a node notes for the files of Redis
 	for _, n := range c.Nodes {
 		args = append(args, n.Name)
 	}
@@ -69,6 +70,8 @@ func TestRecordFormat3(t *testing.T) { record(t, release3) }
 func TestRecordFormat4(t *testing.T) { record(t, release4) }
 
 func TestRecordFormat5(t *testing.T) { record(t, release5) }
+
+func TestRecordFormat6(t *testing.T) { record(t, release6) }
 
 func record(t *testing.T, r release) {
 	flags := []string{"--memory", "64MiB"}
@@ -107,6 +110,9 @@ func record(t *testing.T, r release) {
 	}
 	if r.format >= 5 {
 		addGainsOfFormat5(t, c)
+	}
+	if r.format >= 6 {
+		addGainsOfFormat6(t, c)
 	}
 
 	// With this little memory, a long value causes a checkpoint. So Pebble has the data so far, and the journal the rest.

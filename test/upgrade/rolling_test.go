@@ -89,7 +89,7 @@ func rollOut(t *testing.T, from release) {
 		}
 	}
 	r.restart(c.Nodes[4], r.today)
-	r.awaitDivided(false)
+	r.awaitDivided(from.format >= 6)
 	must(t, c.Raise(step(t, "raising the format"), c.Nodes[2], newest))
 	if from.format >= 3 {
 		r.awaitDivided(true)

@@ -66,6 +66,7 @@ var releases = []release{
 	{format: 3, lastKind: statemachine.SetHistory},
 	{format: 4, lastKind: statemachine.SetHistory},
 	{format: 5, lastKind: statemachine.SetHistory},
+	{format: 6, lastKind: statemachine.SetHistory},
 }
 
 type release struct {

@@ -92,8 +92,10 @@ func (r *recorder) fill(group, key string, n int, suffix string) {
 		"stream": "'xadd', k, (i + 1) .. '-0', e, i", "geo": "'geoadd', k, 13 + i % 37 / 9, 38 + i % 23 / 7, e",
 		"hyperloglog": "'pfadd', k, e", "sort": "'rpush', k, i * 7 % 101", "string": "'append', k, e",
 		"bf": "'bf.add', k, e", "bloom": "'bf.add', k, e", "json": "'json.merge', k, '$', cjson.encode{['e' .. i] = {i, 'text', {a = true}}}",
+		"cf": "'cf.add', k, e", "sketches": "'cf.add', k, e", "cms": "'cms.incrby', k, e, i", "topk": "'topk.add', k, e",
 	}[group]
-	text := "local k = KEYS[1] redis.call('del', k) for i = 0, ARGV[1] - 1 do local e = 'e' .. i .. ARGV[2] redis.call(" + call + ") end"
+	create := map[string]string{"cms": "redis.call('cms.initbydim', k, 200, 4) ", "topk": "redis.call('topk.reserve', k, 5) "}[group]
+	text := "local k = KEYS[1] redis.call('del', k) " + create + "for i = 0, ARGV[1] - 1 do local e = 'e' .. i .. ARGV[2] redis.call(" + call + ") end"
 	reply := r.write(parsef("eval %q 1 %q %d %q", text, key, n, suffix))[0]
 	if reply[0] == '-' {
 		check(fmt.Errorf("fill %s %q: %s", group, key, reply))

@@ -1,5 +1,5 @@
 // Command recorder writes a log that TestLogsAreEvaluatedAsByTheirReleases (package statemachine) replays. It compiles only
-// in the tree of a release, together with the files in the directory of its format. since2, since3 and since4 hold the files for all formats
+// in the tree of a release, together with the files in the directory of its format. since2 to since5 hold the files for all formats
 // from that one on. test/upgrade/record.sh runs it there. The test describes the file.
 package main
 

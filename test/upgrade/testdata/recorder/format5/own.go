@@ -1,14 +1,5 @@
 package main
 
-const releaseFormat, internalWrites = 5, internalWrites4 + " _role"
+const releaseFormat, internalWrites = 5, internalWrites5
 
-func (r *recorder) ownChapters() {
-	r.chaptersOfFormat4()
-
-	r.roles()
-	r.popsAmongWrites()
-	r.keptResults()
-	r.divisibleBatches()
-	r.receivers()
-	r.waitingConsumers()
-}
+func (r *recorder) ownChapters() { r.chaptersOfFormat5() }
