@@ -7,10 +7,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/cluster/placement"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/core/driver"
+	"github.com/quorddb/quord/internal/serving/disks"
 	"github.com/quorddb/quord/internal/sim"
 )
 
@@ -105,6 +107,67 @@ func TestAFullDiskGivesUpReplicas(t *testing.T) {
 	w.measure(3)
 	if w.mustHaveAllKeys(); w.used(full) != share || w.warnings() != "" {
 		t.Errorf("in the end, the node has %d %% instead of %d, and the status says %q", w.used(full), share, w.warnings())
+	}
+}
+
+// A node that a foreign file has emptied takes replicas again when the other disks fill up. Then the data stays where it is.
+func TestFullDisksUseAnEmptiedOne(t *testing.T) {
+	w := newDiskWorld(t, sim.Config{Seed: 1406, Tablets: 4}, 4, 40)
+	emptied := w.nodes[3]
+	w.foreign[emptied] = 85
+	w.measure(130)
+	w.foreign[emptied] = 0
+	w.measure(5)
+	if empty := emptied.Core().StatusInfo().EmptyNodes; w.used(emptied) != 0 || empty == nil || !strings.Contains(empty.Why, "quord set weight") {
+		t.Fatalf("the node has %d %%, and the status says %+v", w.used(emptied), empty)
+	}
+	w.foreign[w.nodes[0]], w.foreign[w.nodes[1]] = 45, 45
+	w.measure(50)
+	revision := emptied.Core().Membership().Registry().Revision()
+	w.measure(100)
+	w.mustHaveAllKeys()
+	if a, b, now := w.used(w.nodes[0]), w.used(w.nodes[1]), emptied.Core().Membership().Registry().Revision(); a >= 80 || b >= 80 || now != revision {
+		t.Errorf("the disks are %d and %d %% full, and the registry has changed %d more times", a, b, now-revision)
+	}
+}
+
+// A full disk does not wait for --replace-after if the node dies that should take its replica.
+func TestAFullDiskOutlivesItsReceiver(t *testing.T) {
+	w := newDiskWorld(t, sim.Config{Seed: 1407, Tablets: 1}, 5, 20)
+	full := w.Leader(0)
+	w.foreign[full] = 65
+	diversions := func() []placement.Diversion { return full.Core().Membership().Registry().Diversions() }
+	for i := 0; len(diversions()) == 0; i++ {
+		if w.measure(1); i == 50 {
+			t.Fatal("no replica is diverted")
+		}
+	}
+	w.nodes[slices.IndexFunc(w.nodes, func(n *sim.Machine) bool { return n.Node() == diversions()[0].Prefer[0] })].Kill()
+	if w.measure(40); w.used(full) != 65 {
+		t.Errorf("the disk is %d %% full, want 65", w.used(full))
+	}
+}
+
+// Before a node leaves, the operator learns which disk its replicas would fill.
+func TestALeaveThatWouldFillADisk(t *testing.T) {
+	w := newDiskWorld(t, sim.Config{Seed: 1408, Tablets: 1}, 4, 40)
+	leaver := w.Leader(0)
+	spare := w.nodes[slices.IndexFunc(w.nodes, func(n *sim.Machine) bool { return n.Core().Replica(0) == nil })]
+	for _, c := range []struct {
+		foreign int64
+		want    string
+	}{{30, ""}, {65, "node " + spare.Node().Short() + " would need about 105 % of its disk: add a node or enlarge the disks first"}} {
+		w.foreign[spare] = c.foreign
+		w.measure(5)
+		got := "no answer"
+		leaver.Do(func(n *core.Core) {
+			n.TabletInfo(func(tablets []admin.Tablet, _ error) {
+				got = disks.FilledWithout(n.Membership(), leaver.Node(), tablets)
+			})
+		})
+		if w.run(time.Second); got != c.want {
+			t.Errorf("beside %d %%: %q, want %q", c.foreign, got, c.want)
+		}
 	}
 }
 

@@ -239,9 +239,13 @@ func (e *emptyNodes) describe(c *Core, s *admin.Status) *admin.EmptyNodes {
 	if reason := decisionOf(&e.whole).Why(); reason != "" {
 		why = fmt.Sprintf("tablet %d stays whole, because %s", e.whole.Tablet, reason)
 	}
+	remedy := fmt.Sprintf("`quord split %d` spreads the data", e.whole.Tablet)
+	givenUp := c.members.Registry().GivenUp()
+	if !slices.ContainsFunc(e.nodes, func(id ident.NodeID) bool { return givenUp[id] == 0 }) { // the halves of a split would avoid them too
+		why, remedy = "the tablets were given to other nodes", "`quord set weight` brings them back"
+	}
 	out := &admin.EmptyNodes{
-		Why: fmt.Sprintf("%s %s no data: %s. Such a node serves connections, and replaces a lost one. `quord split %d` spreads the data",
-			c.advice.List(e.nodes), verb, why, e.whole.Tablet),
+		Why: fmt.Sprintf("%s %s no data: %s. Such a node serves connections, and replaces a lost one. %s", c.advice.List(e.nodes), verb, why, remedy),
 	}
 	for _, id := range e.nodes {
 		out.Nodes = append(out.Nodes, id.String())

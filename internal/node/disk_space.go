@@ -1,10 +1,12 @@
 package node
 
 import (
+	"context"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/core"
+	"github.com/quorddb/quord/internal/serving/disks"
 	"github.com/quorddb/quord/internal/storage/store"
 )
 
@@ -96,4 +98,15 @@ func (n *Node) reclaimSpace() {
 			n.log.Warn("the space of deleted data could not be freed", "error", err)
 		}
 	}
+}
+
+// FilledByLeave implements operator.Node.
+func (b *backend) FilledByLeave(ctx context.Context) (string, error) {
+	tablets, err := b.Tablets(ctx)
+	if err != nil {
+		return "", err
+	}
+	return ask(ctx, b.node.worker, func(c *core.Core, done func(string, error)) {
+		done(disks.FilledWithout(c.Membership(), b.node.self, tablets), nil)
+	})
 }

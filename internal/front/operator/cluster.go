@@ -154,11 +154,18 @@ func (c call) leaveDryRun(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	filled, err := c.cfg.Node.FilledByLeave(ctx)
+	if err != nil {
+		return "", err
+	}
+	if filled != "" {
+		filled = "; warning: " + filled
+	}
 	id := c.cfg.NodeID()
 	for _, n := range ring.Nodes {
 		if n.ID == id {
-			return fmt.Sprintf("node %s would hand over its replicas of %s, of which it leads %d, and stop%s",
-				id, tabletsText(n.Holds), n.Leads, afterLeaving(ring, id)), nil
+			return fmt.Sprintf("node %s would hand over its replicas of %s, of which it leads %d, and stop%s%s",
+				id, tabletsText(n.Holds), n.Leads, afterLeaving(ring, id), filled), nil
 		}
 	}
 	return "", fmt.Errorf("the ring does not know this node, %s", id)

@@ -28,6 +28,8 @@ type Node interface {
 	// Leave moves all replicas of this node to other nodes and returns when that is done. The node must not stop
 	// before. Any goroutine may call progress.
 	Leave(ctx context.Context, progress func(done, total int64)) error
+	// FilledByLeave describes the disks that would be full after Leave, or returns "". It asks the other nodes, like Tablets.
+	FilledByLeave(ctx context.Context) (string, error)
 	// Remove removes a dead node from the cluster for good. It returns a sentence about the effect.
 	Remove(ctx context.Context, wish Removal) (string, error)
 	// Split splits a tablet in two, and returns when that is done or refused, however long it takes.

@@ -490,6 +490,8 @@ func (n *fakeNode) Tablets(context.Context) ([]admin.Tablet, error) {
 	return []admin.Tablet{{Tablet: 8, Slots: [2]int{8, 15}, Leader: "node-1"}}, nil
 }
 
+func (n *fakeNode) FilledByLeave(context.Context) (string, error) { return "", nil }
+
 func (n *fakeNode) Status(ctx context.Context) (admin.Status, error) {
 	if n.hold != nil {
 		<-ctx.Done()

@@ -7,8 +7,10 @@
 // Invariants:
 //   - A diversion changes one target of one tablet, and keeps the number of its zones.
 //   - The receiver still has room with this replica, and with all others that are on their way to it.
-//   - A node gives up a further replica only when the last one has left it. Copies that are on their way to it are diverted at once.
-//   - No tablet is diverted to a node that has given it up, so data never swings. Only the operator ends that (registry.SetWeight).
+//   - A node gives up a further replica only when the last one has left it, or waits for a dead node. Copies that are on their way
+//     to it are diverted at once.
+//   - A tablet returns to a node that has given it up only if a full disk has no other way, and at most once in returnAgain under one
+//     leader. Room alone brings nothing back: only the operator does (registry.SetWeight).
 //
 // Concurrency: One goroutine uses all types. The package is pure.
 package disks

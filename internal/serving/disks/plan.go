@@ -3,6 +3,7 @@ package disks
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/placement"
@@ -22,7 +23,8 @@ type member struct {
 	// plan.count sets the following fields.
 
 	held, awaited []*survey.Tablet // the tablets whose target it is, with and without a voter
-	gives         bool             // it has a replica of which it is no target
+	gives         bool             // it has a replica of which it is no target, and which is leaving
+	stuck         []*survey.Tablet // it has a replica of which it is no target, but a target is down
 	room          int64            // after the awaited tablets have come
 }
 
@@ -30,6 +32,10 @@ type member struct {
 type move struct {
 	tablet   uint32
 	from, to ident.NodeID
+	// replaces is the target whose place to takes: from, or a dead node to which from has wanted to give the replica.
+	replaces ident.NodeID
+	// returns is true if to has given the tablet up before.
+	returns bool
 	// bytes is about the space that the move frees. It is 0 if the replica has not reached from yet.
 	bytes int64
 }
@@ -41,6 +47,14 @@ type plan struct {
 	tablets  *survey.Summary
 	members  []*member
 	scale    Scale
+	// returned has the replicas that have lately gone back to a node which had given them up. They do not do so again.
+	returned map[replica]time.Duration
+}
+
+// replica is the place of a tablet on a node.
+type replica struct {
+	tablet uint32
+	node   ident.NodeID
 }
 
 // next returns the move that relieves the fullest disk for which there is one.
@@ -55,13 +69,35 @@ func (p *plan) next() (_ move, ok bool) {
 			}
 		}
 		if m.full && !m.gives {
-			if found, ok := p.largest(m, slices.DeleteFunc(m.held, func(t *survey.Tablet) bool { return !p.othersHold(t, m.id) })); ok {
+			if found, ok := p.giveUp(m); ok {
 				found.bytes = p.scale.takes(int64(p.tablets.Tablet(found.tablet).Load.Bytes))
 				return found, true
 			}
 		}
 	}
 	return move{}, false
+}
+
+// giveUp returns a move that frees space on a member. A replica that waits for a dead receiver comes first.
+func (p *plan) giveUp(m *member) (_ move, ok bool) {
+	for _, t := range m.stuck {
+		if dead, _ := p.deadTarget(t.Number); !votes(t, dead) && p.othersHold(t, dead) {
+			if found, ok := p.replace(t, m.id, dead); ok {
+				return found, true
+			}
+		}
+	}
+	return p.largest(m, slices.DeleteFunc(m.held, func(t *survey.Tablet) bool { return !p.othersHold(t, m.id) }))
+}
+
+// deadTarget returns a target of a tablet that is down. While there is one, no replica leaves the tablet.
+func (p *plan) deadTarget(tablet uint32) (_ ident.NodeID, ok bool) {
+	for _, id := range p.placed.Targets(tablet) {
+		if m, _ := p.registry.Member(id); m.State == registry.Down {
+			return id, true
+		}
+	}
+	return ident.NodeID{}, false
 }
 
 // count compares the replicas of each member with the placement.
@@ -74,7 +110,13 @@ func (p *plan) count() {
 	for number := range p.registry.Slots().Tablets() {
 		t, targets := p.tablets.Tablet(number), p.placed.Targets(number)
 		for _, r := range t.Replicas {
-			if m := byID[r.Node]; m != nil && !slices.Contains(targets, r.Node) {
+			m := byID[r.Node]
+			if m == nil || slices.Contains(targets, r.Node) {
+				continue
+			}
+			if _, dead := p.deadTarget(number); dead {
+				m.stuck = append(m.stuck, t)
+			} else {
 				m.gives = true
 			}
 		}
@@ -104,32 +146,57 @@ func (p *plan) othersHold(t *survey.Tablet, but ident.NodeID) bool {
 	return t.Leads && !slices.ContainsFunc(p.placed.Targets(t.Number), func(id ident.NodeID) bool { return id != but && !t.Holds(id) })
 }
 
-// largest returns the move of the largest of some tablets that another member can take.
-func (p *plan) largest(from *member, tablets []*survey.Tablet) (_ move, ok bool) {
+// largest returns the move of the largest of some tablets that another member can take. A tablet returns to a node that has given it up
+// only if none can go elsewhere.
+func (p *plan) largest(from *member, tablets []*survey.Tablet) (best move, ok bool) {
 	slices.SortStableFunc(tablets, func(a, b *survey.Tablet) int { return cmp.Compare(b.Load.Bytes, a.Load.Bytes) })
 	for _, t := range tablets {
-		if to := p.receiver(t, from.id); to != nil {
-			return move{tablet: t.Number, from: from.id, to: to.id}, true
+		switch found, possible := p.replace(t, from.id, from.id); {
+		case possible && !found.returns:
+			return found, true
+		case possible && !ok:
+			best, ok = found, true
 		}
 	}
-	return move{}, false
+	return best, ok
 }
 
-// receiver returns the member that should take a target's place, or nil. That is one which still has the replica, or else the one with
-// the most room.
-func (p *plan) receiver(t *survey.Tablet, from ident.NodeID) (best *member) {
-	targets, avoided := p.placed.Targets(t.Number), p.registry.Avoided(t.Number)
-	if len(avoided) >= registry.MaxAvoided {
-		return nil
+// replace returns the move that gives the place of a target to another member, for the sake of the disk of from.
+func (p *plan) replace(t *survey.Tablet, from, target ident.NodeID) (_ move, ok bool) {
+	avoided := p.registry.Avoided(t.Number)
+	var others, former []*member
+	for _, m := range p.members {
+		switch _, again := p.returned[replica{t.Number, m.id}]; {
+		case !slices.Contains(avoided, m.id):
+			others = append(others, m)
+		case !again:
+			former = append(former, m)
+		}
 	}
+	m := move{tablet: t.Number, from: from, replaces: target}
+	to := p.receiver(t, target, others)
+	if to == nil || len(avoided) >= registry.MaxAvoided {
+		to, m.returns = p.receiver(t, target, former), true
+	}
+	if to == nil {
+		return move{}, false
+	}
+	m.to = to.id
+	return m, true
+}
+
+// receiver returns the candidate that should take a target's place, or nil. That is one which still has the replica, or else the one with
+// the most room.
+func (p *plan) receiver(t *survey.Tablet, from ident.NodeID, candidates []*member) (best *member) {
+	targets := p.placed.Targets(t.Number)
 	rest := slices.DeleteFunc(slices.Clone(targets), func(id ident.NodeID) bool { return id == from })
 	addsZone := func(id ident.NodeID) bool {
 		return !slices.ContainsFunc(rest, func(other ident.NodeID) bool { return p.registry.Zone(other) == p.registry.Zone(id) })
 	}
 	needsZone, needs := addsZone(from), p.scale.Needs(int64(t.Load.Bytes))
-	for _, m := range p.members {
+	for _, m := range candidates {
 		switch {
-		case m.room <= 0 || slices.Contains(targets, m.id) || slices.Contains(avoided, m.id) || needsZone && !addsZone(m.id):
+		case m.room <= 0 || slices.Contains(targets, m.id) || needsZone && !addsZone(m.id):
 		case votes(t, m.id):
 			return m
 		case m.room >= needs && (best == nil || m.room > best.room):
@@ -142,9 +209,10 @@ func (p *plan) receiver(t *survey.Tablet, from ident.NodeID) (best *member) {
 // command returns the change of the registry for a move. It also prefers the other targets, because some may be substitutes themselves.
 func (p *plan) command(m move) registry.Command {
 	slots := p.registry.Slots().Range(m.tablet)
-	d := placement.Diversion{First: slots.First, End: slots.End, Avoid: p.registry.Avoided(m.tablet), Prefer: []ident.NodeID{m.to}}
-	if !slices.Contains(d.Avoid, m.from) {
-		d.Avoid = append(slices.Clone(d.Avoid), m.from)
+	d := placement.Diversion{First: slots.First, End: slots.End, Prefer: []ident.NodeID{m.to}}
+	d.Avoid = slices.DeleteFunc(slices.Clone(p.registry.Avoided(m.tablet)), func(id ident.NodeID) bool { return id == m.to })
+	if !slices.Contains(d.Avoid, m.replaces) {
+		d.Avoid = append(d.Avoid, m.replaces)
 	}
 	for _, id := range p.placed.Targets(m.tablet) {
 		if !slices.Contains(d.Avoid, id) {

@@ -33,14 +33,16 @@ type model struct {
 	bytes   map[uint32]int
 	holders map[uint32][]ident.NodeID
 	gaveUp  map[uint32][]ident.NodeID
-	moves   int
+	// returned is the memory of the Relief, which never expires here.
+	returned map[replica]time.Duration
+	moves    int
 }
 
 func newModel(t *testing.T, seed uint64) *model {
 	r := rand.New(rand.NewPCG(seed, 1))
 	m := &model{
 		T: t, random: r, zones: 1 + r.IntN(5), foreign: map[ident.NodeID]int{}, bytes: map[uint32]int{},
-		holders: map[uint32][]ident.NodeID{}, gaveUp: map[uint32][]ident.NodeID{},
+		holders: map[uint32][]ident.NodeID{}, gaveUp: map[uint32][]ident.NodeID{}, returned: map[replica]time.Duration{},
 	}
 	settings := registry.DefaultSettings()
 	settings.Replicas, settings.Tablets = 1+r.IntN(5), 1<<r.IntN(5)
@@ -87,11 +89,12 @@ func sorted(nodes []ident.NodeID) []ident.NodeID {
 	return slices.Compact(slices.SortedFunc(slices.Values(nodes), ident.NodeID.Compare))
 }
 
-// substitutes returns the members that could take the place of a target if they had room.
-func (m *model) substitutes(t uint32, from ident.NodeID) []ident.NodeID {
+// substitutes returns the members that could take the place of a target if they had room, perhaps with those that the tablet may return to.
+func (m *model) substitutes(t uint32, from ident.NodeID, returning bool) []ident.NodeID {
 	targets := m.placed.Targets(t)
 	return slices.DeleteFunc(m.members(), func(id ident.NodeID) bool {
-		return slices.Contains(targets, id) || slices.Contains(m.gaveUp[t], id) || m.zonesOf(replaced(targets, from, id)) < m.zonesOf(targets)
+		_, again := m.returned[replica{t, id}]
+		return slices.Contains(targets, id) || slices.Contains(m.gaveUp[t], id) && (again || !returning) || m.zonesOf(replaced(targets, from, id)) < m.zonesOf(targets)
 	})
 }
 
@@ -112,7 +115,7 @@ func (m *model) apply(c registry.Command) {
 			m.Fatalf("tablet %d has the targets %v in %d zones", t, targets, m.zonesOf(targets))
 		}
 		for _, id := range targets {
-			if holds[id]++; slices.Contains(m.gaveUp[t], id) && len(m.substitutes(t, id)) > 0 {
+			if holds[id]++; slices.Contains(m.gaveUp[t], id) && len(m.substitutes(t, id, false)) > 0 {
 				m.Fatalf("tablet %d returns to %s, although another node could have it", t, id)
 			}
 		}
@@ -137,7 +140,7 @@ func (m *model) used(id ident.NodeID, awaited bool) int {
 
 // relieve makes the next move and checks it. It returns false if there is none.
 func (m *model) relieve() bool {
-	p := plan{registry: &m.reg, placed: m.placed, tablets: survey.New(m.reg.Slots(), serving.System)}
+	p := plan{registry: &m.reg, placed: m.placed, tablets: survey.New(m.reg.Slots(), serving.System), returned: m.returned}
 	for _, id := range m.members() {
 		d := wire.Disk{Size: modelDisk, Free: uint64(max(modelDisk-m.used(id, false), 0)), Declines: m.used(id, true) > modelDisk}
 		p.members = append(p.members, &member{id: id, disk: d, full: IsFull(d)})
@@ -155,7 +158,15 @@ func (m *model) relieve() bool {
 	}
 	declined := m.used(next.from, true) > modelDisk && !slices.Contains(m.holders[next.tablet], next.from)
 	m.moves++
-	m.gaveUp[next.tablet] = append(slices.Clone(m.gaveUp[next.tablet]), next.from)
+	if slices.Contains(m.gaveUp[next.tablet], next.to) {
+		_, again := m.returned[replica{next.tablet, next.to}]
+		fits := func(id ident.NodeID) bool { return m.used(id, true)+m.bytes[next.tablet] < 700 }
+		if again || !next.returns || slices.ContainsFunc(m.substitutes(next.tablet, next.from, false), fits) {
+			m.Fatalf("%+v returns a second time (%t), or although another node has room", next, again)
+		}
+		m.returned[replica{next.tablet, next.to}] = 0
+	}
+	m.gaveUp[next.tablet] = slices.DeleteFunc(append(slices.Clone(m.gaveUp[next.tablet]), next.from), func(id ident.NodeID) bool { return id == next.to })
 	m.apply(p.command(next))
 	if from, to := m.used(next.from, false), m.used(next.to, true); from < 800 && !declined || to > 700 {
 		m.Fatalf("a replica moves from a disk with %d to one that then has %d", from, to)
@@ -198,8 +209,8 @@ func (m *model) disturb() {
 	}
 }
 
-// Whatever happens to disks, tablets and members, each tablet keeps its copies and zones, no disk is filled to relieve another one, and no
-// data returns to a node that has given it up. In the end, a disk is full only if none of its replicas fits elsewhere.
+// Whatever happens to disks, tablets and members, each tablet keeps its copies and zones, no disk is filled to relieve another one, and
+// data returns to a node that has given it up only once, as the last resort. In the end, a disk is full only if none of its replicas fits elsewhere.
 func TestFullDisksAreRelieved(t *testing.T) {
 	seeds, moves := short.Choose(500, 100), 0
 	for seed := range seeds {
@@ -217,7 +228,7 @@ func TestFullDisksAreRelieved(t *testing.T) {
 			for number, holders := range m.holders {
 				fits := func(id ident.NodeID) bool { return m.used(id, false)+m.bytes[number] < 700 }
 				for _, id := range holders {
-					if m.used(id, false) >= 800 && slices.ContainsFunc(m.substitutes(number, id), fits) {
+					if m.used(id, false) >= 800 && slices.ContainsFunc(m.substitutes(number, id, true), fits) {
 						t.Errorf("%s keeps tablet %d, although another node has room", id, number)
 					}
 				}

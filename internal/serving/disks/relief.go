@@ -1,6 +1,7 @@
 package disks
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -20,6 +21,8 @@ const (
 	patience = 30 * time.Second
 	// showsWithin is the time after a move in which the statuses may not show it yet, because a store frees space with a delay.
 	showsWithin = time.Minute
+	// returnAgain is the least time between two returns of a replica to the same node. So wrong estimates cannot keep data moving.
+	returnAgain = time.Hour
 )
 
 // Relief diverts replicas from full disks while its node leads the system group. A new leader needs nothing from the old one.
@@ -32,6 +35,7 @@ type Relief struct {
 	busy      bool          // a survey or a change of the registry is under way
 	fullSince map[ident.NodeID]time.Duration
 	recent    []recentMove
+	returned  map[replica]time.Duration // until when each may not return again
 }
 
 // recentMove is a move that the statuses may not show before a time.
@@ -42,7 +46,7 @@ type recentMove struct {
 
 // NewRelief returns the Relief of a node.
 func NewRelief(node *serving.Host, s *surveys.Surveys) *Relief {
-	return &Relief{node: node, surveys: s}
+	return &Relief{node: node, surveys: s, returned: map[replica]time.Duration{}}
 }
 
 // Next implements serving.Service. Even an idle node ticks often enough for its status.
@@ -104,15 +108,20 @@ func (r *Relief) measure() (members []*member) {
 // surveyed records the next move in the registry, if there is one.
 func (r *Relief) surveyed(tablets *survey.Summary) {
 	r.busy = false
-	p := plan{registry: r.node.Members.Registry(), placed: r.node.Placement(), tablets: tablets}
+	p := plan{registry: r.node.Members.Registry(), placed: r.node.Placement(), tablets: tablets, returned: r.returned}
 	if p.placed == nil || !r.node.LeadsSystem() || !tablets.Slots().Equal(p.registry.Slots()) {
 		return
 	}
 	for i, m := range r.recent {
-		if votes(tablets.Tablet(m.tablet), m.from) && !slices.Contains(p.placed.Targets(m.tablet), m.from) {
+		switch _, dead := p.deadTarget(m.tablet); {
+		case !votes(tablets.Tablet(m.tablet), m.from) || slices.Contains(p.placed.Targets(m.tablet), m.from):
+		case dead:
+			r.recent[i].until = r.node.Now // the move frees nothing
+		default:
 			r.recent[i].until = r.node.Now + showsWithin
 		}
 	}
+	maps.DeleteFunc(r.returned, func(_ replica, until time.Duration) bool { return r.node.Now >= until })
 	r.recent = slices.DeleteFunc(r.recent, func(m recentMove) bool { return r.node.Now >= m.until })
 	p.members = r.measure()
 	m, ok := p.next()
@@ -126,6 +135,9 @@ func (r *Relief) surveyed(tablets *survey.Summary) {
 			return
 		}
 		r.recent = append(r.recent, recentMove{m, r.node.Now + showsWithin})
+		if m.returns {
+			r.returned[replica{m.tablet, m.to}] = r.node.Now + returnAgain
+		}
 		r.node.Log.Info("a full disk gives up a replica", "tablet", m.tablet, "from", m.from, "to", m.to)
 	})
 }

@@ -51,7 +51,8 @@ func Explain(out *admin.Status, members *membership.Membership, describe func(id
 	all, givenUp := reg.Members(), reg.GivenUp()
 	for _, m := range all {
 		if n := givenUp[m.ID]; n > 0 {
-			out.Warnings = append(out.Warnings, fmt.Sprintf("%s has given up %s, because its disk was full. Once it has room, `quord set weight %s=%v` gives it its share again",
+			out.Warnings = append(out.Warnings, fmt.Sprintf("%s has given up %s, because its disk was full, or it was down when a full one needed it. "+
+				"Once it has room, `quord set weight %s=%v` gives it its share again",
 				describe(m.ID), serving.Plural(n, "tablet", "tablets"), m.ID.Short(), m.Weight))
 		}
 		if d := diskOf(members, m.ID); IsFull(d) && d.Data > 0 && len(all) > reg.Settings().Replicas {
