@@ -3,6 +3,7 @@ package server
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
 	"slices"
 	"strings"
 	"time"
@@ -25,6 +26,8 @@ type trail struct {
 	log *audit.Log
 	// latest is the latest result of origin.
 	latest *origin
+	// dumped identifies the latest recorded reply to QUORD.USERS DUMP, and the user who got it.
+	dumped [sha256.Size]byte
 }
 
 // origin is the user and the database of a call. Later commands of its batch may change both before it has a reply.
@@ -122,16 +125,30 @@ func audited(spec *eval.Spec, handle handler) handler {
 		if !administrative(spec, args) {
 			return handle(c, args, out)
 		}
+		before, dumps := len(out), spec.Name == "quord.users" && len(args) == 2 && is(args[1], "dump")
+		if dumps { // an archive and a standby ask every second, and learn nothing from the same reply
+			if out = handle(c, args, out); c.trail.identify(out[before:]) == c.trail.dumped {
+				return out
+			}
+			out = out[:before]
+		}
 		e, problem := c.trail.administration(c.trail.origin(), spec, args), ""
 		if e.Begun, problem = c.trail.announce(e); problem != "" {
 			return resp.AppendError(out, problem)
 		}
-		before := len(out)
 		out = handle(c, args, out)
 		e.Outcome = outcomeOfHandler(out[before:])
 		c.trail.log.Note(e)
+		if dumps {
+			c.trail.dumped = c.trail.identify(out[before:])
+		}
 		return out
 	}
+}
+
+// identify returns a hash of a reply and of the session's user.
+func (t *trail) identify(reply []byte) [sha256.Size]byte {
+	return sha256.Sum256(slices.Concat(reply, []byte(t.c.rights.name())))
 }
 
 // outcomeOfHandler is like outcomeOf for the reply of a handler, which may have stopped waiting for its change.

@@ -216,3 +216,15 @@ func TestTheBeginningOfAFeedIsRecorded(t *testing.T) {
 		t.Errorf("got:\n%s\nwant:\n%s", got, want)
 	}
 }
+
+// `quord backup --follow` dumps the users every second. That must not fill the log, which still shows who has got which users.
+func TestTheSameDumpOfUsersIsRecordedOnce(t *testing.T) {
+	s, d := withAudit(t, newFakeNode(t, 1))
+	c := s.dial()
+	for i, step := range []string{"PING", "ACL SETUSER a on nopass +@all", "AUTH a any"} {
+		replies := c.pipeline(step, "QUORD.USERS DUMP", "QUORD.USERS DUMP", "QUORD.USERS DUMP")
+		if got := strings.Count(d.events(t), `quord.users ["DUMP"] BEGUN`); got != i+1 || replies[1] != replies[3] {
+			t.Errorf("after %s: %d dumps are recorded, with the replies %q:\n%s", step, got, replies, d.events(t))
+		}
+	}
+}
