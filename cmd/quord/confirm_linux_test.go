@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"encoding/json"
 	"fmt"
 	"os"
 	"strings"
@@ -77,5 +78,26 @@ func TestStepsThatOnlyNameTheirCost(t *testing.T) {
 		if !strings.Contains(out, cost) || strings.Contains(out, "Go on?") || strings.Contains(out, "going on in") {
 			t.Errorf("%s prints:\n%s", verb, out)
 		}
+	}
+}
+
+// A program behind `docker exec -t` can parse the output of --json, and still learns why a verb has failed.
+func TestJSONBehindATerminal(t *testing.T) {
+	f := newFixture(t)
+	f.start(redisServer)
+	f.write("keys.jsonl", "")
+	run := func(verb string) string {
+		return f.onTerminal("", strings.Fields(f.vars.Replace("real-quord "+verb+" --json --addr 127.0.0.1:$PORT"))...)
+	}
+	for _, verb := range []string{
+		"put k v", "export keys.jsonl", "export keys.rdb", "import keys.jsonl", "ca rotate", "ca rotate --finish", "slowlog --count 1 --count 2",
+		"del --match * --dry-run", "del --match *", "ledger add s",
+	} {
+		if out := run(verb); !json.Valid([]byte(out)) {
+			t.Errorf("%s prints:\n%s", verb, out)
+		}
+	}
+	if out := run("export missing/keys.rdb"); !strings.Contains(out, "add --format rdb") || !strings.Contains(out, "no such file") {
+		t.Errorf("a failure prints:\n%s", out)
 	}
 }

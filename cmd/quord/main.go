@@ -75,9 +75,17 @@ func (a *app) run(args []string) int {
 		return a.report(cmd, err)
 	}
 	root.SetArgs(args)
-	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error { return a.checkRepeated(cmd, args) }
+	var held *heldRemarks
+	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
+		held = a.keepToJSON(cmd)
+		return a.checkRepeated(cmd, args)
+	}
 	cmd, err := root.ExecuteContextC(ctx)
-	return a.report(cmd, err)
+	code := a.report(cmd, err)
+	if held != nil && code != exitDone {
+		held.release()
+	}
+	return code
 }
 
 // report prints an error and returns the exit code.
