@@ -2,12 +2,15 @@ package main
 
 import (
 	"fmt"
+	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/front/authority"
+	"github.com/quorddb/quord/internal/node/config"
 )
 
 func (a *app) ca() *cobra.Command {
@@ -15,7 +18,8 @@ func (a *app) ca() *cobra.Command {
 		Use:   "ca",
 		Short: "Print the certificate with which clients verify the nodes",
 		Long: "Print the certificate of the cluster's authority, and its fingerprint on standard error. During a rotation there are two.\n\n" +
-			"Run this on a node, or compare the fingerprint with the one in a node's log.",
+			"Run this on a node, or compare the fingerprint with the one in a node's log. If the node requires TLS, the certificate comes from\n" +
+			"its directory: that of the YAML file in --addr, of QUORD_DIR, or the default one. --dir names another, and needs no connection.",
 		Example: "  quord ca > ca.pem\n  redis-cli --tls --cacert ca.pem",
 		Args: func(cmd *cobra.Command, given []string) error {
 			if len(given) > 0 {
@@ -25,9 +29,46 @@ func (a *app) ca() *cobra.Command {
 		},
 	}
 	t := a.targetFlags(cmd)
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return a.printAuthorities(cmd, t, "QUORD.CA") }
+	var dir string
+	cmd.Flags().StringVar(&dir, "dir", "", "read the certificate from this `directory` of a node, instead of asking one")
+	prepare := cmd.PreRunE
+	cmd.PreRunE = func(cmd *cobra.Command, given []string) error {
+		if dir != "" {
+			return nil // QUORD_CACERT may name the file that this command is about to write
+		}
+		return prepare(cmd, given)
+	}
+	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
+		var all admin.Authorities
+		if dir != "" {
+			all, err = authority.Read(dir)
+		} else if all, err = askAuthorities(cmd, t, "QUORD.CA"); client.LacksAuthority(err) {
+			all, err = a.askWithOwnAuthority(cmd, t)
+		}
+		if err != nil {
+			return err
+		}
+		return a.printAuthorities(t, all)
+	}
 	cmd.AddCommand(a.caRotate())
 	return cmd
+}
+
+// askWithOwnAuthority asks a node with TLS, and trusts the authority in the directory of this machine's node. The connection shows that
+// the directory is not that of another cluster.
+func (a *app) askWithOwnAuthority(cmd *cobra.Command, t *target) (all admin.Authorities, err error) {
+	const remedy = "on the node's machine, run `quord ca --dir` with its directory"
+	dir, err := config.DirOf(t.settings, a.environ)
+	if err == nil {
+		err = t.url.UseTLS(filepath.Join(dir, authority.File))
+	}
+	if err != nil {
+		return all, fmt.Errorf("%s requires TLS, and its authority is unknown here (%w): %s", t.addr, err, remedy)
+	}
+	if all, err = askAuthorities(cmd, t, "QUORD.CA"); client.LacksAuthority(err) {
+		err = fmt.Errorf("%s requires TLS, and has --tls-cert or another authority than that in %s: %s", t.addr, dir, remedy)
+	}
+	return all, err
 }
 
 func (a *app) caRotate() *cobra.Command {
@@ -45,28 +86,34 @@ func (a *app) caRotate() *cobra.Command {
 	cmd.Flags().BoolVar(&finish, "finish", false, "switch to the new authority, and drop the old one")
 	cmd.Flags().BoolVar(&cancel, "cancel", false, "drop the new authority")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		step := "ROTATE"
 		switch {
 		case finish && cancel:
 			return usagef("--finish and --cancel: want one of them")
 		case finish:
 			a.mention("the old authority is dropped, and clients that trust only that one can no longer connect")
-			return a.printAuthorities(cmd, t, "QUORD.CA", "FINISH")
+			step = "FINISH"
 		case cancel:
-			return a.printAuthorities(cmd, t, "QUORD.CA", "CANCEL")
+			step = "CANCEL"
 		}
-		return a.printAuthorities(cmd, t, "QUORD.CA", "ROTATE")
+		all, err := askAuthorities(cmd, t, "QUORD.CA", step)
+		if err != nil {
+			return err
+		}
+		return a.printAuthorities(t, all)
 	}
 	return cmd
 }
 
-// printAuthorities sends a command, and prints the authorities in its reply.
-func (a *app) printAuthorities(cmd *cobra.Command, t *target, command ...any) error {
+// askAuthorities sends a command, and returns the authorities in its reply.
+func askAuthorities(cmd *cobra.Command, t *target, command ...any) (all admin.Authorities, err error) {
 	c := t.dial(client.ReplyTimeout)
 	defer c.Close()
-	var all admin.Authorities
-	if err := c.Ask(cmd.Context(), &all, command...); err != nil {
-		return err
-	}
+	err = c.Ask(cmd.Context(), &all, command...)
+	return all, err
+}
+
+func (a *app) printAuthorities(t *target, all admin.Authorities) error {
 	if t.asJSON {
 		return printJSON(a.out, all)
 	}

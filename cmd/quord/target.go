@@ -26,6 +26,7 @@ type target struct {
 	named    bool         // --addr names a database
 	database int          // see databaseFlag
 	source   string       // "--addr" or nodeVariable
+	settings string       // the node's YAML file, if the address is from there
 }
 
 // targetFlags adds the flags for talking to a node to cmd.
@@ -39,6 +40,9 @@ func (a *app) targetFlags(cmd *cobra.Command) *target {
 		t.source = "--addr"
 		if addr := a.variable(nodeVariable); addr != "" && !cmd.Flags().Changed("addr") {
 			t.source, t.addr = nodeVariable, addr
+		}
+		if settingsFile.MatchString(t.addr) {
+			t.settings = t.addr
 		}
 		if t.url, t.named, err = a.parseAddress(t.addr); err != nil {
 			return usagef("%s: %w", t.source, err) // without the value, which may contain a password

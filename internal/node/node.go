@@ -217,6 +217,7 @@ func (n *Node) open(ctx context.Context, l listeners, key ed25519.PrivateKey, st
 	n.spawn(n.watchProcessors)
 	n.spawn(n.findMembers)
 	n.spawn(n.createAuthority)
+	n.spawn(n.saveAuthorities)
 	if err := n.awaitMember(ctx); err != nil {
 		return err
 	}

@@ -1,11 +1,13 @@
 package node
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"log/slog"
 	"net"
 	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
@@ -24,6 +26,8 @@ type tlsHost struct {
 	keeper *authority.Keeper
 	gate   *secure.Gate
 	lacks  chan struct{} // capacity 1: the registry may have an authority, and has none
+	// unsaved has capacity 1, and holds the latest authorities until saveAuthorities takes them.
+	unsaved chan registry.Authorities
 }
 
 // newTLSHost returns an error if the operator's certificate cannot be used.
@@ -36,17 +40,44 @@ func newTLSHost(cfg *config.Serve, l listeners, log *slog.Logger) (*tlsHost, err
 		return nil, err
 	}
 	gate := secure.NewGate(secure.Config{Certificate: keeper.Certificate, Required: cfg.RequireTLS, Log: log})
-	return &tlsHost{keeper: keeper, gate: gate, lacks: make(chan struct{}, 1)}, nil
+	return &tlsHost{keeper: keeper, gate: gate, lacks: make(chan struct{}, 1), unsaved: make(chan registry.Authorities, 1)}, nil
 }
 
 // adopt takes the authority of a new registry. It runs on the worker.
 func (h *tlsHost) adopt(reg *registry.Registry) {
 	current := reg.Authorities().Current
 	h.keeper.Adopt(current)
+	select {
+	case <-h.unsaved:
+	default:
+	}
+	h.unsaved <- reg.Authorities()
 	if current == nil && reg.Settings().Has(format.Authority) {
 		select {
 		case h.lacks <- struct{}{}:
 		default:
+		}
+	}
+}
+
+// saveAuthorities keeps the certificates of the authorities in the node's directory, for `quord ca`. After a failure, the next
+// registry brings another attempt.
+func (n *Node) saveAuthorities() {
+	saved, _ := os.ReadFile(filepath.Join(n.cfg.Dir, authority.File)) // it is written if it cannot be read
+	for {
+		select {
+		case <-n.ctx.Done():
+			return
+		case all := <-n.tls.unsaved:
+			text := authority.Encode(all)
+			if bytes.Equal(text, saved) || all.Current == nil {
+				continue
+			}
+			if err := writeDurably(n.cfg.Dir, authority.File, text); err != nil {
+				n.log.Warn("the authority's certificate is not saved for `quord ca --dir`", "error", err)
+			} else {
+				saved = text
+			}
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"encoding/pem"
 	"errors"
+	"fmt"
 	"net"
 	"net/http"
 	"os"
@@ -54,6 +55,17 @@ func TestClientsWithTLS(t *testing.T) {
 	n := f.others()[0]
 	certificate, _ := asOperator(t, 0, "ca", "--addr", n.Addr)
 	file := fileWith(t, certificate)
+	if saved, _ := asOperator(t, 0, "ca", "--dir", n.Dir); saved != certificate {
+		t.Errorf("the node's directory has the certificate %q", saved)
+	}
+	settings := filepath.Join(t.TempDir(), "quord.yaml")
+	must(t, os.WriteFile(settings, fmt.Appendf(nil, "addr: %s\ndir: %s\n", n.Addr, n.Dir), 0o600))
+	if asked, _ := asOperator(t, 0, "ca", "--tls", "--addr", settings); asked != certificate {
+		t.Errorf("with TLS and the node's settings, the certificate is %q", asked)
+	}
+	if _, why := asOperator(t, 1, "ca", "--tls", "--addr", n.Addr); !strings.Contains(why, "quord ca --dir") {
+		t.Errorf("with TLS and without the directory: %s", why)
+	}
 	var all []*application
 	for _, addresses := range [][]string{{n.Addr}, f.sentinels()} {
 		for _, l := range quickLibraries {

@@ -158,7 +158,7 @@ func (c *Client) Explain(ctx context.Context, err error) error {
 		case strings.HasPrefix(text, "NOAUTH"):
 			return fmt.Errorf("%s asks for a password: give --password or QUORD_PASSWORD (%w)", c.Addr, answer)
 		case strings.HasPrefix(text, "DENIED this node requires TLS") && !c.Foreign:
-			return refused{fmt.Errorf("%s requires TLS: give --cacert with the output of `quord ca` on a node, or --tls", c.Addr)}
+			return refused{fmt.Errorf("%s %w: give --cacert with the output of `quord ca` on a node, or --tls", c.Addr, errRequiresTLS)}
 		case strings.HasPrefix(text, "WRONGPASS"):
 			return fmt.Errorf("%s refuses the password (%w)", c.Addr, answer)
 		case strings.HasPrefix(text, "TRYAGAIN"):

@@ -80,3 +80,11 @@ func nodeCertificateAdvice(err error) string {
 	}
 	return ""
 }
+
+var errRequiresTLS = errors.New("requires TLS")
+
+// LacksAuthority reports whether an error means that the client needs the certificate of the node's authority.
+func LacksAuthority(err error) bool {
+	_, unknown := errors.AsType[x509.UnknownAuthorityError](err)
+	return unknown || errors.Is(err, errRequiresTLS)
+}

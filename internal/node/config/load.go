@@ -264,15 +264,7 @@ func AddrOf(file string, environ []string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	text, given := values["addr"].(string)
-	if !given {
-		text = find("addr").def
-	}
-	for _, variable := range environ {
-		if value, is := strings.CutPrefix(variable, envName("addr")+"="); is {
-			text = value
-		}
-	}
+	text := textOf("addr", values, environ)
 	if err := setAddr(new(string), text); err != nil {
 		return "", &Error{Key: "addr", Source: "file " + file, Want: err.Error()}
 	}
@@ -280,4 +272,27 @@ func AddrOf(file string, environ []string) (string, error) {
 		text = "127.0.0.1" + text
 	}
 	return text, nil
+}
+
+// DirOf returns the directory of a node with a file of settings, which may be "", and an environment.
+func DirOf(file string, environ []string) (dir string, err error) {
+	var values map[string]any
+	if file != "" {
+		values, err = readSettings(file, readFile)
+	}
+	return textOf("dir", values, environ), err
+}
+
+// textOf returns the value of a setting in an environment, or else in the values of a file, or else its default.
+func textOf(key string, values map[string]any, environ []string) string {
+	text, given := values[key].(string)
+	if !given {
+		text = find(key).def
+	}
+	for _, variable := range environ {
+		if value, is := strings.CutPrefix(variable, envName(key)+"="); is {
+			text = value
+		}
+	}
+	return text
 }
