@@ -209,7 +209,7 @@ func (w *World) eachKey(fn func(database uint8, key []byte, r *record.Record, by
 				var r record.Record
 				if r, bad = record.Decode(stored, value); bad == nil {
 					_, _, key, _ := record.ParseKey(stored)
-					fn(database, key, &r, int64(len(stored)+len(value))+collection.ElementBytes(&r))
+					fn(database, key, &r, int64(len(stored)+r.Size())+collection.ElementBytes(&r))
 				}
 				return bad == nil
 			})

@@ -41,9 +41,10 @@ type Candidate struct {
 	id      Key
 	rank    Rank
 	sampled int64 // the time of its tablet
-	// due is the time by which the order Soonest has ranked it. In the index of expiries, that may be the time of a field.
+	// due is the time by which the order Soonest has ranked it. In the index of expiries, that may be the time of a field, or an early one.
 	due    int64
-	length int // of its record, once that is read
+	length int  // of its record, once that is read
+	early  bool // its entry in that index is early; known once the record is read
 }
 
 // Search tells how keys are ranked.
@@ -63,7 +64,8 @@ type Source struct {
 	Stored, Own int64
 	// Covers reports whether the limit covers a key; nil stands for all keys.
 	Covers func(db record.Database, key []byte) bool
-	// Soonest visits about n keys or size bytes that expire first. If it is not nil, they stand in for the sample of the order Soonest.
+	// Soonest visits about n keys or size bytes whose entries in the index of expiries come first. If it is not nil, they stand in for the
+	// sample of the order Soonest, unless some of these entries are early.
 	Soonest func(n, size int, visit func(db record.Database, slot uint16, key []byte)) error
 	// Now is the time of the tablet.
 	Now int64
@@ -78,6 +80,8 @@ const (
 	fewest               = 64
 	// maxPassed and maxPassedBytes bound what one call of Fill reads, because the worker waits for it.
 	maxPassed, maxPassedBytes = 16384, 8 << 20
+	// rankedAgainBytes is the least that a candidate counts for in Take if it gets another rank. All may have early entries in the index.
+	rankedAgainBytes = 16 << 10
 	// maxSeeks is about the number of tablets that it reads at most.
 	maxSeeks = 32
 )
@@ -133,41 +137,72 @@ func (s *Search) each() int {
 
 // sample adds those to the next sample that the limit covers, of about n keys or size bytes of a tablet.
 func (p *Pool) sample(s *Search, from *Source, n, size int) error {
-	var bad error
-	visit := func(db record.Database, slot uint16, key []byte, due int64) {
-		if from.Covers != nil && !from.Covers(db, key) {
-			return
-		}
-		c := Candidate{Tablet: from.Tablet, Database: db, Slot: slot, Key: key, id: KeyOf(db, key), sampled: from.Now, due: due}
-		if p.seen[c.id] {
-			return
-		}
-		p.seen[c.id], c.Key = true, bytes.Clone(key)
-		if s.Order == Random {
-			c.rank = Rank(s.Random.Uint64())
-		}
-		p.next = append(p.next, c)
+	if s.Order != Soonest || from.Soonest == nil {
+		return p.sampleEvenly(s, from, n, size, false)
 	}
 	first := len(p.next)
-	if s.Order == Soonest && from.Soonest != nil {
-		bad = from.Soonest(n, size/2, func(db record.Database, slot uint16, key []byte) { visit(db, slot, key, 0) }) // rank reads them again
-		p.passed += from.Stored
-	} else {
-		if p.samplers[from.Tablet] == nil {
-			p.samplers[from.Tablet] = new(Sampler)
-		}
-		keys := from.Keys
-		if keys.Area = record.Head; s.Volatile {
-			keys.Area = record.Expiry
-		}
-		err := p.samplers[from.Tablet].Sample(keys, n, size, s.Random, func(stored []byte) {
-			db, key, due, err := parse(stored)
-			if p.passed, bad = p.passed+1, cmp.Or(bad, err); err == nil {
-				visit(db, record.SlotOf(stored), key, due)
-			}
-		})
-		bad = cmp.Or(err, bad)
+	p.passed += from.Stored
+	err := from.Soonest(n, size/2, func(db record.Database, slot uint16, key []byte) { p.add(s, from, db, slot, key, 0) }) // rank reads them again
+	if err = p.rankFrom(first, s, from, err); err != nil {
+		return err
 	}
+	// An early entry does not tell when its key expires, and the keys that expire first may lie behind any number of such entries.
+	all := len(p.next)
+	exact := slices.DeleteFunc(p.next[first:], func(c Candidate) bool {
+		if c.early {
+			delete(p.seen, c.id)
+		}
+		return c.early
+	})
+	if p.next = p.next[:first+len(exact)]; len(p.next) == all {
+		return nil
+	}
+	return p.sampleEvenly(s, from, n, size, true)
+}
+
+// sampleEvenly is like sample, with the same chance for each key. With byRecord, the order Soonest ranks the keys by their records, unless
+// those may have to come from the disk.
+func (p *Pool) sampleEvenly(s *Search, from *Source, n, size int, byRecord bool) error {
+	if p.samplers[from.Tablet] == nil {
+		p.samplers[from.Tablet] = new(Sampler)
+	}
+	keys := from.Keys
+	if keys.Area = record.Head; s.Volatile {
+		keys.Area = record.Expiry
+	}
+	byRecord = byRecord && kv.ColdFetcher(keys.Store) == nil
+	first := len(p.next)
+	var bad error
+	err := p.samplers[from.Tablet].Sample(keys, n, size, s.Random, func(stored []byte) {
+		db, key, due, err := parse(stored)
+		if byRecord {
+			due = 0
+		}
+		if p.passed, bad = p.passed+1, cmp.Or(bad, err); err == nil {
+			p.add(s, from, db, record.SlotOf(stored), key, due)
+		}
+	})
+	return p.rankFrom(first, s, from, cmp.Or(err, bad))
+}
+
+// add adds a key to the next sample, if the limit covers it. due is the time of its entry in the index of expiries, or 0.
+func (p *Pool) add(s *Search, from *Source, db record.Database, slot uint16, key []byte, due int64) {
+	if from.Covers != nil && !from.Covers(db, key) {
+		return
+	}
+	c := Candidate{Tablet: from.Tablet, Database: db, Slot: slot, Key: key, id: KeyOf(db, key), sampled: from.Now, due: due}
+	if p.seen[c.id] {
+		return
+	}
+	p.seen[c.id], c.Key = true, bytes.Clone(key)
+	if s.Order == Random {
+		c.rank = Rank(s.Random.Uint64())
+	}
+	p.next = append(p.next, c)
+}
+
+// rankFrom ranks the candidates of the next sample from the index first on. It drops them if bad is not nil, or if one cannot be read.
+func (p *Pool) rankFrom(first int, s *Search, from *Source, bad error) error {
 	for i := first; i < len(p.next) && bad == nil; i++ {
 		p.next[i].rank, bad = s.rank(from, &p.next[i])
 	}
@@ -242,7 +277,7 @@ func (p *Pool) Take(s *Search, part float64, source func(tablet uint32) *Source,
 			c.due = expireAt
 			c.rank = c.rankByDue()
 			at, _ := slices.BinarySearchFunc(p.candidates, c, coldestFirst)
-			p.candidates, p.used, passed = slices.Insert(p.candidates, at, c), p.used-1, passed+c.length
+			p.candidates, p.used, passed = slices.Insert(p.candidates, at, c), p.used-1, passed+max(c.length, rankedAgainBytes)
 		default:
 			more = accept(c)
 		}
@@ -270,7 +305,7 @@ func (c *Candidate) read(store kv.Reader) (expireAt int64, found bool, err error
 	case err != nil:
 		return 0, false, err
 	}
-	c.Bytes += collection.ElementBytes(&r)
+	c.Bytes, c.early = int64(len(stored)+r.Size())+collection.ElementBytes(&r), r.Indexed != 0
 	return r.ExpireAt, true, nil
 }
 

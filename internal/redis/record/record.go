@@ -72,6 +72,9 @@ type Record struct {
 	ExpireAt int64
 	// PartsExpireAt is a lower bound for the earliest expiry of a field of a hash, or 0 if no field expires.
 	PartsExpireAt int64
+	// Indexed is the time of the key's entry in the expiry index, if that is before DueAt; otherwise 0. It belongs to the place in which the
+	// record is stored, so only AppendStored encodes it, and Size does not count it.
+	Indexed int64
 	// Version is the log position of the write.
 	Version uint64
 	// Watched is the version that WATCH sees, if the later writes have changed only the consumer groups of a stream; otherwise 0.
@@ -145,6 +148,9 @@ func (r *Record) DueAt() int64 {
 	return r.ExpireAt
 }
 
+// IndexedAt returns the time of the key's entry in the expiry index, or 0 if it has none.
+func (r *Record) IndexedAt() int64 { return cmp.Or(r.Indexed, r.DueAt()) }
+
 // ErrChecksum is returned if a record is damaged. It wraps kv.ErrCorrupt.
 var ErrChecksum = fmt.Errorf("%w: checksum mismatch of a record", kv.ErrCorrupt)
 
@@ -159,6 +165,9 @@ const (
 	flagMoment
 	flagChange
 )
+
+// flagIndexed is added to the kind, because the byte of the flags is full.
+const flagIndexed = 1 << 7
 
 // Overhead is the maximum size of a record in addition to its value.
 const Overhead = 2 + 8 + 8 + 8 + 2 + binary.MaxVarintLen64 + 4
@@ -203,6 +212,9 @@ func HasElements(b []byte) bool { return len(b) > 1 && b[1]&flagElements != 0 }
 // HasExpiry reports whether an encoded record has an expiry. It does not verify the checksum.
 func HasExpiry(b []byte) bool { return len(b) > 1 && b[1]&flagExpiry != 0 }
 
+// HasEarlyEntry reports whether an encoded record has an Indexed time. It does not verify the checksum.
+func HasEarlyEntry(b []byte) bool { return len(b) > 0 && b[0]&flagIndexed != 0 }
+
 // IsPlainString reports whether an encoded record is a string without an expiry and without pieces. It does not verify the checksum.
 func IsPlainString(b []byte) bool {
 	return len(b) >= plainBytes && Kind(b[0]) == String && b[1]&^(flagMoment|flagChange) == 0
@@ -211,8 +223,13 @@ func IsPlainString(b []byte) bool {
 // plainBytes is the size of a record without a value and without optional fields.
 const plainBytes = 2 + 8 + 4
 
-// Append appends the encoded record to dst. stored is its stored key.
-func (r *Record) Append(dst, stored []byte) []byte {
+// Append appends the encoded record to dst, without Indexed. stored is its stored key.
+func (r *Record) Append(dst, stored []byte) []byte { return r.append(dst, stored, 0) }
+
+// AppendStored is like Append for a record that goes to the store of its tablet.
+func (r *Record) AppendStored(dst, stored []byte) []byte { return r.append(dst, stored, r.Indexed) }
+
+func (r *Record) append(dst, stored []byte, indexed int64) []byte {
 	start := len(dst)
 	dst = append(dst, byte(r.Kind), 0)
 	dst = binary.BigEndian.AppendUint64(dst, r.Version)
@@ -250,6 +267,10 @@ func (r *Record) Append(dst, stored []byte) []byte {
 		dst[start+1] |= flagChange
 		dst = binary.AppendUvarint(dst, r.Change)
 	}
+	if indexed != 0 {
+		dst[start] |= flagIndexed
+		dst = binary.AppendUvarint(dst, uint64(r.DueAt()-indexed))
+	}
 	dst = append(dst, r.Value...)
 	return binary.BigEndian.AppendUint32(dst, codec.KeyedChecksum(stored, dst[start:]))
 }
@@ -272,7 +293,7 @@ func DecodeOwn(b []byte) (Record, error) { return decodeBody(b[:len(b)-4]) }
 
 // decodeBody decodes a record without its checksum.
 func decodeBody(body []byte) (Record, error) {
-	r := Record{Kind: Kind(body[0]), Version: binary.BigEndian.Uint64(body[2:])}
+	r := Record{Kind: Kind(body[0] &^ flagIndexed), Version: binary.BigEndian.Uint64(body[2:])}
 	if r.Kind > LastKind {
 		return Record{}, format.Unknown(fmt.Sprintf("a record of the kind %d with the flags %#x", body[0], body[1]))
 	}
@@ -345,6 +366,13 @@ func decodeBody(body []byte) (Record, error) {
 			return Record{}, fmt.Errorf("%w: the id of the latest change is damaged", ErrChecksum)
 		}
 		rest = rest[n:]
+	}
+	if body[0]&flagIndexed != 0 {
+		early, n := binary.Uvarint(rest)
+		if n <= 0 || early == 0 || r.DueAt() <= 0 || early >= uint64(r.DueAt()) {
+			return Record{}, fmt.Errorf("%w: the time of the entry in the expiry index is damaged", ErrChecksum)
+		}
+		r.Indexed, rest = r.DueAt()-int64(early), rest[n:]
 	}
 	r.Value = rest
 	return r, nil

@@ -37,6 +37,21 @@ func TestFormatOnDisk(t *testing.T) {
 	}
 }
 
+// The time of an early entry is in the store, and in no copy of the record that leaves its tablet.
+func TestOnlyAStoredRecordNamesItsEntry(t *testing.T) {
+	r := record.Record{Kind: record.String, ExpireAt: 0x0201, Indexed: 0x0180, Version: 3, Value: []byte("value")}
+	stored := r.AppendStored(nil, nil)
+	if want := "\x81\x01\x00\x00\x00\x00\x00\x00\x00\x03\x00\x00\x00\x00\x00\x00\x02\x01\x81\x01value"; string(stored[:len(stored)-4]) != want {
+		t.Errorf("stored record: %q, want %q and a checksum", stored, want)
+	}
+	if got, err := record.Decode(nil, stored); err != nil || !cmp.Equal(got, r) {
+		t.Errorf("it is decoded as %+v, %v", got, err)
+	}
+	if got, err := record.Decode(nil, r.Append(nil, nil)); err != nil || got.IndexedAt() != r.ExpireAt {
+		t.Errorf("a copy is decoded as %+v, %v", got, err)
+	}
+}
+
 // A record with a flipped bit, or under a wrong key, is never served.
 func TestDamageIsNoticed(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
@@ -87,7 +102,7 @@ func FuzzDecode(f *testing.F) {
 		if err != nil {
 			return
 		}
-		again, err := record.Decode(key, r.Append(nil, key))
+		again, err := record.Decode(key, r.AppendStored(nil, key))
 		if diff := cmp.Diff(r, again); err != nil || diff != "" {
 			t.Fatalf("%v\n%s", err, diff)
 		}

@@ -46,6 +46,8 @@ type ExpirySchedule struct {
 	next  int64 // a lower bound for all slots
 	from  int   // index of the slot at which FindExpired continues
 	added int   // see Added
+	// onlyEarlyAt is the time of the latest search that has found keys, if all their entries were early; otherwise 0.
+	onlyEarlyAt int64
 }
 
 const (
@@ -55,6 +57,15 @@ const (
 
 // Next returns a lower bound for the earliest expiry in the tablet. ok is false if no key expires.
 func (s *ExpirySchedule) Next() (at int64, ok bool) { return s.next, s.next != noExpiry }
+
+// earlyTrust is for how many milliseconds a search that has found only early entries speaks for the next ones.
+const earlyTrust = 1000
+
+// MayHaveExpired reports whether keys may have expired at a time. While keys are renewed, some early entry is due at almost any moment. So
+// the result is false if the latest search has just found nothing else.
+func (s *ExpirySchedule) MayHaveExpired(now int64) bool {
+	return s.next <= now && (s.onlyEarlyAt == 0 || now-s.onlyEarlyAt > earlyTrust)
+}
 
 // Forget makes all times unknown.
 func (s *ExpirySchedule) Forget() {
@@ -110,6 +121,11 @@ func (d *Data) findExpired(r *ReadContext, s *ExpirySchedule, limit int, unread 
 			_, err = f.visit(i)
 		}
 	}
+	if f.found > f.early {
+		s.onlyEarlyAt = 0
+	} else if f.found > 0 {
+		s.onlyEarlyAt = r.Time
+	}
 	s.updateNext()
 	return f.keys, err
 }
@@ -130,6 +146,7 @@ type expirySearch struct {
 	limit     int
 	budget    int // remaining range reads
 	found     int
+	early     int // valid entries whose keys are not due yet
 	bytes     int // of the keys found
 	keys      KeyList
 	// until is the latest expiry of the wanted keys. whole excludes hashes of which only fields expire.
@@ -220,7 +237,7 @@ func (f *expirySearch) visit(i int) (beyond int64, err error) {
 	return beyond, nil
 }
 
-// validExpiry reports whether an entry of the expiry index is valid, and whether only parts of the key expire at that time.
+// validExpiry reports whether an entry of the expiry index is valid, and whether only parts of the key expire first.
 // An entry is stale if a damaged record was replaced or deleted without being read. Damage to the record is noted in f.r.
 func (f *expirySearch) validExpiry(db record.Database, s uint16, key []byte, at int64) (valid, parts bool, err error) {
 	r, stored := f.r, record.AppendKey(nil, db, s, key)
@@ -241,5 +258,9 @@ func (f *expirySearch) validExpiry(db record.Database, s uint16, key []byte, at 
 		r.Corruption = err
 		return true, false, nil
 	}
-	return rec.DueAt() == at, rec.ExpireAt != at, err
+	valid = rec.IndexedAt() == at
+	if valid && rec.DueAt() > r.Time {
+		f.early++
+	}
+	return valid, rec.ExpireAt != rec.DueAt(), err
 }

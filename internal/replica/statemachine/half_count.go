@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"github.com/quorddb/quord/internal/base/slot"
-	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/quota"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -60,10 +59,10 @@ func (c *HalfCount) Next(limit, size int) (done bool, err error) {
 				c.order.Expiring[c.db]++
 			}
 			occupied := int64(len(stored) + len(value))
-			if record.HasElements(value) {
+			if record.HasElements(value) || record.HasEarlyEntry(value) {
 				var r record.Record
 				r, bad = record.Decode(stored, value)
-				occupied += collection.ElementBytes(&r)
+				occupied = sizeOf(stored, &r)
 			}
 			c.order.Bytes[c.db] += occupied
 			if !c.order.Prefixes.Empty() {

@@ -35,7 +35,7 @@ func (p *part) mustCountKept(kept int) {
 			if err := p.store.Scan(lower, upper, func(stored, value []byte) bool {
 				r, err := record.Decode(stored, value)
 				want.Keys[db]++
-				want.Bytes[db] += int64(len(stored)+len(value)) + collection.ElementBytes(&r)
+				want.Bytes[db] += int64(len(stored)+r.Size()) + collection.ElementBytes(&r)
 				return err == nil
 			}); err != nil {
 				p.t.Fatal(err)

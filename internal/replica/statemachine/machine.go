@@ -32,7 +32,7 @@ type Machine interface {
 	// It may stop early if the replies are long. expired lists the keys that Read found expired: the caller must not
 	// send the replies until a log entry has deleted these keys.
 	Read(r *ReadContext, commands []request.Command, replies [][]byte) (out [][]byte, expired KeyList)
-	// FindExpired adds about limit expired keys to keys, and updates s. It may stop after a part of the slots.
+	// FindExpired returns about limit keys whose entries in the expiry index are due, and updates s. It may stop after a part of the slots.
 	FindExpired(r *ReadContext, s *ExpirySchedule, limit int) (keys KeyList, err error)
 	// Ranges returns the key ranges of the machine's state, as [lower, upper) pairs.
 	Ranges() [][2][]byte

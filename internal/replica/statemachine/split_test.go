@@ -111,7 +111,7 @@ func (p *part) mustCount() {
 	err := p.store.Scan(lower, upper, func(stored, value []byte) bool {
 		keys, expiring = keys+1, expiring+one(record.HasExpiry(value))
 		r, err := record.Decode(stored, value)
-		size += int64(len(stored)+len(value)) + collection.ElementBytes(&r)
+		size += int64(len(stored)+r.Size()) + collection.ElementBytes(&r)
 		return err == nil
 	})
 	if err != nil {

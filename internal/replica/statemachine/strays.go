@@ -108,7 +108,7 @@ func (m *ApplyContext) moveStray(mark []byte, limit int) int {
 		m.Tx.Delete(mark)
 	}
 	m.count(stored, 0, 0, int64(r.Size()-size))
-	m.Tx.Set(stored, r.Append(nil, stored))
+	m.Tx.Set(stored, r.AppendStored(nil, stored))
 	return moved + changeWork
 }
 

@@ -116,6 +116,5 @@ func (g *Group) fetchesForSweep(r *statemachine.ReadContext, limit int) bool {
 
 // HasExpired reports whether this replica leads, and the tablet may have expired keys that are not deleted yet.
 func (g *Group) HasExpired(now time.Duration) bool {
-	next, _ := g.applier.Expiries().Next()
-	return g.Serving() && g.head.state.Expiring.Total() > 0 && next <= g.clock.Now(now)
+	return g.Serving() && g.head.state.Expiring.Total() > 0 && g.applier.Expiries().MayHaveExpired(g.clock.Now(now))
 }

@@ -1,0 +1,42 @@
+package core_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorddb/quord/internal/redis/request"
+)
+
+// A full cluster whose sessions are renewed answers OOM at once. Their early entries in the index of expiries promise no room.
+func TestEarlyEntriesDoNotPostponeOOM(t *testing.T) {
+	const sessions = 2000
+	w := newRing(t, 1, 3)
+	for i := range sessions { // from the second second on, an entry falls due in each millisecond
+		w.nodes[0].Ask("SET", fmt.Sprint("s", i), strings.Repeat("v", 200), "PX", fmt.Sprint(2000+i))
+		w.nodes[0].Ask("EXPIRE", fmt.Sprint("s", i), "1000")
+	}
+	w.limit(dataLimit, "noeviction")
+	w.run(1500 * time.Millisecond)
+	c := w.nodes[0].Ask("SET", "k", "v")
+	if w.run(300 * time.Millisecond); !c.Over() || c.Outcome() != request.OutOfMemory {
+		t.Errorf("a write is not refused while entries fall due; it has ended: %v", c.Over())
+	}
+	if keys, _ := w.data(); keys != sessions {
+		t.Errorf("%d sessions are left, want %d", keys, sessions)
+	}
+}
+
+// volatile-ttl evicts the keys that expire first, and not the sessions whose entries in the index are the oldest.
+func TestRenewedKeysAreNotEvictedForTheirEntries(t *testing.T) {
+	const sessions = 1000
+	w := newRing(t, 1, 3)
+	w.load("session", sessions, "EX", "100")
+	w.load("session", sessions, "EX", "100000")
+	w.load("page", 1000, "EX", "1000")
+	w.limit(1800<<10, "volatile-ttl")
+	if keys, _ := w.data(); keys > 1800 || w.existing("session", sessions) != sessions {
+		t.Errorf("%d of %d sessions are left, among %d keys", w.existing("session", sessions), sessions, keys)
+	}
+}
