@@ -90,7 +90,7 @@ func (g *growth) change(which *int, percent int) {
 // values. So the copies that a large command holds for a moment do not earn four times as much garbage. Beyond
 // muchGarbage, collections are rare enough, and memory counts more.
 func heapPercent(live, scanned uint64) int {
-	const leastGarbage, perScanned, step = 128 << 20, 8, 25
+	const leastGarbage, perScanned, step = 128 << 20, 8, 5
 	const muchGarbage, perScannedBeyond = 512 << 20, 2
 	garbage := min(max(leastGarbage, perScanned*scanned), max(muchGarbage, perScannedBeyond*scanned))
 	return int(min(max(100*garbage/max(live, 1)/step*step, step), busyPercent))

@@ -74,7 +74,7 @@ func TestLongValuesEarnLittleGarbage(t *testing.T) {
 	for _, c := range []struct {
 		live, scanned uint64 // in MiB
 		load, want    int
-	}{{0, 0, busyPercent, 400}, {30, 5, busyPercent, 400}, {100, 50, busyPercent, 400}, {100, 50, idlePercent, 100}, {1000, 100, busyPercent, 50}, {1000, 750, busyPercent, 150}, {128, 5, busyPercent, 100}, {1000, 20, busyPercent, 25}} {
+	}{{0, 0, busyPercent, 400}, {30, 5, busyPercent, 400}, {100, 50, busyPercent, 400}, {100, 50, idlePercent, 100}, {1000, 100, busyPercent, 50}, {1000, 750, busyPercent, 150}, {128, 5, busyPercent, 100}, {1000, 20, busyPercent, 15}} {
 		g.setForLoad(c.load)
 		if g.setForHeap(heapPercent(c.live<<20, c.scanned<<20)); got != c.want {
 			t.Errorf("%+v: the heap may grow by %d %%", c, got)

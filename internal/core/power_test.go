@@ -18,6 +18,7 @@ import (
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/core/driver"
+	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/sim"
 	"github.com/quorddb/quord/internal/storage/store"
 	"github.com/quorddb/quord/internal/storage/store/badsector"
@@ -48,6 +49,7 @@ func openRealOn(t testing.TB, fs vfs.FS, mem *powercut.Disk, rng *rand.Rand) rea
 	t.Helper()
 	s, err := store.Open(store.Config{
 		Dir: "data", FS: fs, MemTableBytes: 128 << 10, CheckpointBytes: 64 << 10, CacheBytes: 1 << 20, ValueCacheBytes: 64 << 10,
+		Hashed: statemachine.IsHashed,
 	})
 	if err != nil {
 		t.Fatalf("the store does not open after a power cut: %v", err)

@@ -3,6 +3,7 @@ package node
 import (
 	"github.com/quorddb/quord/internal/node/config"
 	"github.com/quorddb/quord/internal/redis/eval"
+	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/storage/store"
 )
 
@@ -39,6 +40,15 @@ const (
 func sharesOf(memory config.Size) cacheShares {
 	m := int64(memory)
 	return cacheShares{blocks: m/4 - m/32, strings: m / 32, memTable: maxMemTableBytes, values: m / 4, pages: m / 16, accesses: m / 32, journal: min(m/8, maxJournalBytes), changes: min(m/8, maxChangesBytes)}
+}
+
+// hashed returns store.Config.Hashed. A small cache has too few keys in each slot, so its leaves would be half empty.
+func (s cacheShares) hashed() func(first byte) bool {
+	const leastValues = 192 << 20
+	if s.values < leastValues {
+		return nil
+	}
+	return statemachine.IsHashed
 }
 
 // compactionsFor returns how many compactions may run at once: one for every second processor, as far as the memory allows, and at least two.

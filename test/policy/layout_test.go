@@ -59,8 +59,9 @@ var layout = map[string]struct {
 
 	"internal/storage/kv":              {pure, "codec"},
 	"internal/storage/store/memstore":  {pure, "kv"},
-	"internal/storage/store":           {shell, "codec kv prefetch store/journal store/badsector store/hungdisk"}, // the last two only with the build tag testdisk
+	"internal/storage/store":           {shell, "codec kv prefetch store/journal store/leaves store/badsector store/hungdisk"}, // the last two only with the build tag testdisk
 	"internal/storage/store/journal":   {shell, "codec kv"},
+	"internal/storage/store/leaves":    {shell, "prefetch"},
 	"internal/storage/store/storetest": {support, "kv"},
 	"internal/storage/store/hungdisk":  {support, ""},
 	"internal/storage/store/badsector": {support, ""},

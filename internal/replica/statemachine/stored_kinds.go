@@ -26,6 +26,9 @@ var storedKinds = map[byte]storedKind{
 	prefixResult:          {copied, func(key, value []byte) error { _, err := kv.Unseal(key, value); return err }},
 }
 
+// IsHashed reports whether the stored keys with a first byte are ordered by a hash within their slot.
+func IsHashed(first byte) bool { return first&^(record.Databases-1) == byte(record.Head) }
+
 // kindOf returns the kind of a stored key.
 func kindOf(key []byte) (storedKind, bool) {
 	first := key[0]

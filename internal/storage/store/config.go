@@ -19,8 +19,8 @@ type Config struct {
 	FS vfs.FS
 	// CacheBytes bounds Pebble's block cache (default 64 MiB). It may be part of the Go heap: see CacheInHeap.
 	CacheBytes int64
-	// ValueCacheBytes bounds the cache of values in front of Pebble, and the filter of its keys (default 64 MiB; a negative value
-	// disables both).
+	// ValueCacheBytes bounds the cache of values in front of Pebble, the residents that Pebble has, and the filter of its keys (default
+	// 64 MiB; a negative value disables all three).
 	ValueCacheBytes int64
 	// CheckpointBytes is the size of the journal that triggers a checkpoint (default 128 MiB). The latest version of
 	// each changed key stays in memory until then, and so do the log entries. If these take ChangesBytes, they trigger one too (default three times
@@ -44,6 +44,9 @@ type Config struct {
 	// Plain, if not nil, reports whether a kv.LengthReader may return only the length of the value of a pair. Tables keep its results,
 	// after MarkPlainValues.
 	Plain func(key, value []byte) bool
+	// Hashed, if not nil, reports whether the bytes 3 to 6 of the keys with a first byte are a hash. Short pairs with such keys are then
+	// overwritten in memory (residents.go). That pays only if ValueCacheBytes has room for some kB for each value of the bytes 0 to 2.
+	Hashed func(first byte) bool
 	// Logger receives messages about stalls, damage and failure (default slog.DiscardHandler).
 	Logger *slog.Logger
 	// OnFailure, if not nil, is called once when the store starts to refuse writes, with the cause. It must return soon

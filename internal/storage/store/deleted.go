@@ -110,5 +110,5 @@ func (s *Store) compactionBytes(lower, upper []byte) int64 {
 	if err != nil { // the compaction reports the damage
 		tables = 0
 	}
-	return int64(tables) + s.memtables.Load().batchBytes()
+	return int64(tables) + s.batchBytes()
 }

@@ -71,7 +71,9 @@ func (s *Store) Cold() bool { return s.lookup.cold.is() && s.valueCache != nil }
 
 // Cached implements kv.Fetcher.
 func (s *Store) Cached(key []byte) (value []byte, ok bool) {
-	if value, ok = s.memtables.Load().get(key, now); !ok {
+	if f, resident := s.residents.Peek(key); resident {
+		value, ok = f.Value, true
+	} else if value, ok = s.memtables.Load().get(key, now); !ok {
 		value, ok = s.valueCache.peek(key)
 	}
 	if ok = ok || s.keys.lacks(hashOf(key)); ok {
@@ -106,7 +108,7 @@ func (s *Store) Fetch(jobs int, job func(state kv.Reader, i int)) {
 func (r *snapshot) Cold() bool { return r.store.coldSnapshots.is() }
 
 // Cached implements kv.Fetcher. A snapshot does not use the cache of values.
-func (r *snapshot) Cached(key []byte) (value []byte, ok bool) { return r.above.get(key, r.number) }
+func (r *snapshot) Cached(key []byte) (value []byte, ok bool) { return r.above.get(key) }
 
 // Fetch implements kv.Fetcher.
 func (r *snapshot) Fetch(jobs int, job func(state kv.Reader, i int)) {
@@ -141,8 +143,8 @@ func (f *fetch) Get(key []byte) ([]byte, error) {
 }
 
 func (f *fetch) get(key []byte, want need) (value []byte, length int, err error) {
-	s, moment := f.snapshot.store, f.snapshot.number
-	value, cached := f.snapshot.above.get(key, moment)
+	s, moment := f.snapshot.store, f.snapshot.above.number
+	value, cached := f.snapshot.above.get(key)
 	switch {
 	case cached && value == nil:
 		return nil, 0, kv.ErrNotFound

@@ -16,7 +16,7 @@ func TestAForgottenKeyLeavesItsNeighbour(t *testing.T) {
 	if n := (*s.memtables.Load())[0].len(); n != 1 {
 		t.Fatalf("the memtable has %d keys, want only the neighbour", n)
 	}
-	if key, _, _ := s.memtables.Load().between(ascending, nil, nil, now).next(); key != "aaa2" {
+	if key, _, _ := (&overlay{tables: *s.memtables.Load(), number: now}).between(ascending, nil, nil).next(); key != "aaa2" {
 		t.Errorf("a scan misses the neighbour, and finds %q", key)
 	}
 	if err := s.checkpointNow(); err != nil {
@@ -47,7 +47,7 @@ func TestForgottenKeysLeaveNoBucketsBehind(t *testing.T) {
 	}
 	write(kv.Op{Kind: kv.DeleteRange, Key: key(0, 0), Value: key(0, 999)})
 	var got []string
-	c := s.memtables.Load().between(ascending, []byte("a"), []byte("b"), now)
+	c := (&overlay{tables: *s.memtables.Load(), number: now}).between(ascending, []byte("a"), []byte("b"))
 	for k, _, ok := c.next(); ok; k, _, ok = c.next() {
 		got = append(got, k)
 	}

@@ -9,22 +9,22 @@ import "github.com/cockroachdb/pebble/v2"
 type gaps struct {
 	lower  string
 	pebble string
-	above  []string // for each memtable
+	above  []string // for each layer of the overlay
 }
 
 // scanPage is an ascending scan with an upper bound. It closes the iterator.
 func (r *snapshot) scanPage(it *pebble.Iterator, lower, upper []byte, n *steps, fn func(key, value []byte) bool) error {
-	known, found := r.gaps.Load(), &gaps{lower: string(lower), above: make([]string, len(r.above))}
+	known, found := r.gaps.Load(), &gaps{lower: string(lower), above: make([]string, r.above.layers())}
 	if known == nil || known.lower > found.lower {
 		known = found
 	}
 	from := func(end string) []byte { return bytesOf(min(max(end, found.lower), string(upper))) }
-	above := &changes{direction: ascending, cursors: make([]cursor, len(r.above))}
-	for i, l := range r.above {
-		c := &above.cursors[i]
-		c.begin(l, ascending, from(known.above[i]), upper, r.number)
-		if known.above[i] > found.lower && l.runs == nil {
-			c.ranges = l.tombstones.between(found.lower, string(upper), true, r.number)
+	above := &changes{direction: ascending, cursors: make([]cursor, r.above.layers())}
+	for i := range above.cursors {
+		c, l := &above.cursors[i], r.above.table(i)
+		r.above.begin(c, i, ascending, from(known.above[i]), upper)
+		if known.above[i] > found.lower && l != nil && l.runs == nil {
+			c.ranges = l.tombstones.between(found.lower, string(upper), true, r.above.number)
 		}
 		if found.above[i] = string(upper); c.ok {
 			found.above[i] = c.key

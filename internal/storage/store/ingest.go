@@ -167,6 +167,9 @@ func (in *ingestion) run() error {
 		}
 	}
 	s.keys.next = nil // so would the one that is being built
+	for _, r := range slices.Concat(deleted, set) {
+		s.residents.Clear(bytesOf(r.lower), bytesOf(r.upper), s.residents.Floor())
+	}
 	s.valueCache.hideRanges(deleted, set)
 	defer s.valueCache.end()
 	if err := guard(func() error { return s.db.Ingest(context.Background(), paths) }); err != nil {

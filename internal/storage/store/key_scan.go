@@ -88,7 +88,7 @@ func (r *snapshot) ScanKeys(lower, upper []byte, fn func(key, value []byte) bool
 	}
 	var n steps
 	defer r.store.wasted.note(lower, upper, &n)
-	above := r.above.between(ascending, lower, upper, r.number)
+	above := r.above.between(ascending, lower, upper)
 	above.omit = omitNeedless
 	return scan(ascending, above, it, &n, r.store.cfg.omitting(fn))
 }

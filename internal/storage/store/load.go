@@ -44,14 +44,14 @@ func (ls memtables) load() *load {
 	return all
 }
 
-// manyShortChanges reports whether memtables are large, and their values mostly short. Only a batch puts long values into blob files.
-func (s *Store) manyShortChanges(ls memtables) bool {
+// manyShortChanges reports whether a capture is large, and its values mostly short. Only a batch puts long values into blob files.
+func (s *Store) manyShortChanges(c *capture) bool {
 	const large = 16 // times Config.MemTableBytes
-	var changes int64
-	for _, l := range ls {
+	changes := c.residentKeys
+	for _, l := range c.tables {
 		changes += l.len()
 	}
-	return ls.bytes() > large*s.cfg.MemTableBytes && ls.batchBytes() < changes*minSeparatedValue/2
+	return c.bytes() > large*s.cfg.MemTableBytes && c.batchBytes() < changes*minSeparatedValue/2
 }
 
 // writeLoad is like writeBatch, with tables.
@@ -82,7 +82,7 @@ func (s *Store) writeLoad(c *capture, changed *changes, each func(key string, va
 		// Pebble reads the tables that the new ones overlap, before it changes anything. A batch can write over their damage.
 		s.removeTables(w.tables)
 		w.tables = nil
-		return s.writeBatch(c, c.memtables.between(ascending, nil, nil, now), func(string, []byte) {})
+		return s.writeBatch(c, c.between(ascending, nil, nil), func(string, []byte) {})
 	}
 	return err
 }

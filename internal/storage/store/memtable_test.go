@@ -221,7 +221,7 @@ func TestARecipeStaysInTheMemtable(t *testing.T) {
 		t.Errorf("two recipes count %d bytes, and were made %d times", l.bytes.Load(), made)
 	}
 	for number, want := range map[uint64]string{1: "OLD", now: "NEW"} {
-		if _, value, _ := (memtables{l}).between(ascending, nil, nil, number).next(); string(value) != want {
+		if _, value, _ := (&overlay{tables: memtables{l}, number: number}).between(ascending, nil, nil).next(); string(value) != want {
 			t.Errorf("a scan shows %q, want %q", value, want)
 		}
 		made = 0

@@ -5,6 +5,7 @@ import (
 	"unsafe"
 
 	"github.com/quorddb/quord/internal/base/prefetch"
+	"github.com/quorddb/quord/internal/storage/store/leaves"
 )
 
 // memtables is the list of memtables above Pebble, newest first. The list is immutable; changes replace it.
@@ -34,37 +35,17 @@ func (ls memtables) getAt(version uint64, key []byte) (value []byte, ok bool, er
 // changes iterates over the changed keys of all memtables in a range, in order.
 type changes struct {
 	direction direction
-	cursors   []cursor // one for each memtable, newest first
+	cursors   []cursor // one for each layer, newest first
 	omit      omission // of the scan that they belong to
 }
 
-// between returns the changes in [lower, upper) up to the Write with this number. An empty upper means no bound. While
-// the caller iterates, the Write must be pinned, or no memtable may change.
-func (ls memtables) between(d direction, lower, upper []byte, number uint64) *changes {
-	c := &changes{direction: d, cursors: make([]cursor, len(ls))}
-	for i, l := range ls {
-		c.cursors[i].begin(l, d, lower, upper, number)
-	}
-	return c
-}
-
-// deletedBetween is like between in ascending order, with the deleted ranges alone.
+// deletedBetween is like overlay.between in ascending order, with the deleted ranges alone.
 func (ls memtables) deletedBetween(lower, upper []byte, number uint64) *changes {
 	c := &changes{direction: ascending, cursors: make([]cursor, len(ls))}
 	for i, l := range ls {
 		c.cursors[i].ranges = l.tombstones.between(string(lower), string(upper), len(upper) > 0, number)
 	}
 	return c
-}
-
-// updating returns a function for the keys of Pebble, which calls fn with their values after the Write with this number.
-func (ls memtables) updating(number uint64, fn func(key, value []byte) bool) func(key, value []byte) bool {
-	return func(key, value []byte) bool {
-		if newer, changed := ls.get(key, number); changed {
-			return newer == nil || fn(key, newer)
-		}
-		return fn(key, value)
-	}
 }
 
 // next returns the next changed key and its value, or nil as value if the key was deleted.
@@ -180,6 +161,8 @@ type cursor struct {
 	below  bool     // all keys of the bucket are below upper
 
 	runs *runCursor // nil for a memtable without runs
+	// residents takes the place of all other fields in the cursor of a window. That is the top layer, so no range hides its keys.
+	residents *leaves.Cursor
 }
 
 // change is a key with its value, or nil if the key was deleted.
@@ -241,6 +224,12 @@ func (c *cursor) list() {
 
 // next moves to the next change.
 func (c *cursor) next() {
+	if c.residents != nil {
+		var key []byte
+		key, c.value, c.ok = c.residents.Next()
+		c.key = unsafe.String(unsafe.SliceData(key), len(key)) // it does not change any more
+		return
+	}
 	if c.runs != nil {
 		c.nextOfRuns()
 		return

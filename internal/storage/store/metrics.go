@@ -40,7 +40,7 @@ type Metrics struct {
 	Failed bool
 }
 
-// ValueCacheMetrics are the metrics of the cache of values.
+// ValueCacheMetrics are the metrics of the cache of values, together with the residents.
 type ValueCacheMetrics struct {
 	Entries           int
 	Bytes, LimitBytes int64
@@ -56,7 +56,7 @@ func (s *Store) Metrics() (Metrics, error) {
 	}
 	defer s.reads.leave()
 	m := Metrics{
-		Values:      s.valueCache.metrics(),
+		Values:      s.valueMetrics(),
 		WriteStalls: s.counts.stalls.Load(), Corruptions: s.counts.corruptions.Load(), DiskFull: s.ballast.removals.Load(), Failed: s.Err() != nil,
 	}
 	s.groupMu.RLock()
@@ -80,7 +80,15 @@ func (s *Store) Metrics() (Metrics, error) {
 	m.TablesWrittenBytes = s.counts.tablesWritten.Load()
 	// Local.LiveSize, which is part of Pebble's sum, lacks the blob files that Open has found.
 	m.DiskBytes = p.DiskSpaceUsage() - p.BlobFiles.Local.LiveSize + p.BlobFiles.LiveSize + journal.Live
-	m.PendingBytes = uint64(s.memtables.Load().bytes())
+	m.PendingBytes = uint64(s.changedBytes())
 	m.Compactions, m.CompactionsRunning, m.ReadAmplification = p.Compact.Count, int(p.Compact.NumInProgress), p.ReadAmp()
 	return m, nil
+}
+
+func (s *Store) valueMetrics() ValueCacheMetrics {
+	m, r := s.valueCache.metrics(), s.residents.Table
+	if r.Bytes() > 0 {
+		m.Entries, m.Bytes, m.Hits, m.LimitBytes = m.Entries+int(r.Len()), m.Bytes+r.Bytes(), m.Hits+r.Hits(), s.cfg.ValueCacheBytes-s.keys.bytes
+	}
+	return m
 }

@@ -19,10 +19,7 @@ type wanted struct {
 // Prefetch implements kv.Prefetcher. It looks at the places that Get looks at, apart from runs and Pebble.
 func (s *Store) Prefetch(keys [][]byte) {
 	var room [kv.MaxPrefetch]wanted
-	rest := room[:min(len(keys), len(room))]
-	for i := range rest {
-		rest[i] = wanted{hashOf(keys[i]), bucketOf(keys[i])}
-	}
+	rest := s.residents.prefetch(room[:0], keys[:min(len(keys), len(room))])
 	for _, l := range *s.memtables.Load() {
 		if l.runs == nil && !l.empty() {
 			rest = l.prefetch(rest)

@@ -22,7 +22,7 @@ func TestClearedRangesDoNotAddUp(t *testing.T) {
 	if n := l.tombstones.spans.Len(); n != 1000 {
 		t.Errorf("%d ranges are remembered, want 1000", n)
 	}
-	c := memtables{l}.between(ascending, []byte("0500"), []byte("0502"), now)
+	c := (&overlay{tables: memtables{l}, number: now}).between(ascending, []byte("0500"), []byte("0502"))
 	if n := len(c.cursors[0].ranges); n != 2 {
 		t.Errorf("a scan looks at %d ranges, want 2", n)
 	}

@@ -69,7 +69,7 @@ func (p *space) postpone(needs int64) {
 }
 
 // Reclaim frees the disk space of deleted data, and that of the journal if there are hardly any writes. It also renews the
-// filter of keys. data is about the size of the live keys and values in bytes. Reclaim may take as long as it takes to rewrite the
+// filter of keys, and divides the memory for values anew. data is about the size of the live keys and values in bytes. Reclaim may take as long as it takes to rewrite the
 // tables, unless ctx ends. Blob files shrink afterwards, in the background. Only one goroutine at a time may call it or Tidy.
 func (s *Store) Reclaim(ctx context.Context, data int64) error {
 	if !s.reads.enter() {
@@ -82,6 +82,7 @@ func (s *Store) Reclaim(ctx context.Context, data int64) error {
 	if err := s.weighTableFilters(); err != nil {
 		return err
 	}
+	s.balanceAside()
 	p, written := &s.space, s.journal.Stats().Written
 	quiet := written-p.written <= quietBytes
 	p.written = written
@@ -104,7 +105,7 @@ func (s *Store) Reclaim(ctx context.Context, data int64) error {
 	if !quiet {
 		return nil
 	}
-	if s.backlog.Load() >= quietBacklog || s.memtables.Load().bytes() >= memoryFactor*quietBacklog {
+	if s.backlog.Load() >= quietBacklog || s.changedBytes() >= memoryFactor*quietBacklog {
 		if _, err := s.checkpointIfRoom(); err != nil {
 			return err
 		}

@@ -164,7 +164,9 @@ func TestStore(t *testing.T) {
 	t.Parallel()
 	// Small sizes, so that checkpoints run all the time and most reads go to Pebble.
 	small := store.Config{ValueCacheBytes: 2000, CheckpointBytes: 1 << 10, MemTableBytes: 64 << 10, CacheBytes: 64 << 10}
-	for _, c := range short.First(2, []struct {
+	resident := small
+	resident.Hashed = allHashed
+	for _, c := range short.First(3, []struct {
 		name  string
 		cfg   store.Config
 		runs  bool // most pairs are in runs
@@ -173,6 +175,8 @@ func TestStore(t *testing.T) {
 	}{
 		{name: "default"},
 		{name: "small", cfg: small},
+		{name: "small with residents", cfg: resident},
+		{name: "residents", cfg: store.Config{Hashed: allHashed}},
 		{name: "runs", runs: true},
 		{name: "small with runs", cfg: small, runs: true},
 		{name: "small with loads", cfg: small, loads: true},
@@ -199,7 +203,10 @@ func TestStore(t *testing.T) {
 
 // A scan reads keys while others write. It must show the state at its beginning, also of the keys that it has not reached.
 func TestScanShowsOneMoment(t *testing.T) {
-	for name, cfg := range map[string]store.Config{"default": {}, "small": {CheckpointBytes: 1 << 10, MemTableBytes: 64 << 10}} {
+	for name, cfg := range map[string]store.Config{
+		"default": {}, "small": {CheckpointBytes: 1 << 10, MemTableBytes: 64 << 10},
+		"residents": {Hashed: allHashed}, "small with residents": {CheckpointBytes: 1 << 10, MemTableBytes: 64 << 10, Hashed: allHashed},
+	} {
 		t.Run(name, func(t *testing.T) {
 			h := newHarness(t, cfg)
 			defer h.Close()

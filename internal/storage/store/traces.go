@@ -22,12 +22,14 @@ func (s *Store) Traces(lower, upper []byte, fn func(key []byte)) (err error) {
 	defer s.reads.leave()
 	// The memtables come first: a checkpoint drops them only when its tables are listed.
 	s.applyMu.Lock()
-	changed := s.memtables.Load().between(ascending, lower, upper, now)
+	o := s.overlayOf(lower, upper)
+	changed := o.between(ascending, lower, upper)
 	for key, value, ok := changed.next(); ok; key, value, ok = changed.next() {
 		if value != nil {
 			fn(bytesOf(key))
 		}
 	}
+	o.window.Close()
 	s.applyMu.Unlock()
 	for range maxListings {
 		if err = s.traceTables(stateKey(lower), stateKey(upper), fn); !errors.Is(err, iofs.ErrNotExist) {

@@ -83,6 +83,8 @@ type shard struct {
 	lead  float64
 	bytes int64 // of the entries
 	limit int64 // of the entries and short
+	// pushedOut adds up by how much the shard has exceeded its limit (budget.go).
+	pushedOut int64
 	// versions holds one version for each stripe. It is odd while a Write to the stripe is running.
 	versions     [stripes]uint64
 	hits, misses uint64
@@ -244,10 +246,10 @@ func (c *valueCache) maybeLong(hash uint64) bool {
 
 // update sets the new value of a key; nil means that the key is deleted. The caller must call it before the commit, and end
 // afterwards. The cache refers to key and value if they are long. It copies short ones, because they may share their memory with many
-// others. A key that the cache lacks is added only with admit.
-func (c *valueCache) update(key string, value []byte, admit bool) {
+// others. A key that the cache lacks is added only with admit. update reports whether the cache had the key.
+func (c *valueCache) update(key string, value []byte, admit bool) (had bool) {
 	if c == nil {
-		return
+		return false
 	}
 	name := bytesOf(key)
 	hash := hashOf(name)
@@ -263,14 +265,15 @@ func (c *valueCache) update(key string, value []byte, admit bool) {
 	if i := s.short.find(name, hash); i >= 0 && short {
 		s.short.replace(i, name, value)
 		s.shrink(nil)
-		return
+		return true
 	} else if i >= 0 {
+		had = true
 		s.short.remove(i)
 	} else if e := s.find(name, hash); e != nil {
-		used = e.used
+		had, used = true, e.used
 		s.remove(e)
 	} else if !admit || s.size()+max(int64(len(key)+len(value))+entryCost, s.short.growth()) > s.limit {
-		return
+		return false
 	}
 	var e *cacheEntry
 	switch {
@@ -284,6 +287,7 @@ func (c *valueCache) update(key string, value []byte, admit bool) {
 		s.add(e, hash)
 	}
 	s.shrink(e)
+	return had
 }
 
 // hideRanges removes the entries with keys in the ranges, which are about to be deleted. Each list is ordered, and its ranges do
@@ -419,6 +423,7 @@ func (s *shard) shrink(newest *cacheEntry) {
 	if s.short.wasteful() {
 		s.short.dropOldest(allPairs)
 	}
+	s.pushedOut += max(s.size()-s.limit, 0)
 	for dropped := 0; s.size() > s.limit || len(s.short.chunks) >= maxChunks; {
 		chunks, entries := len(s.short.chunks), len(s.clock)
 		onlyNewest := entries == 1 && s.clock[0] == newest

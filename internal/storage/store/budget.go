@@ -1,0 +1,61 @@
+package store
+
+// The residents and the cache of values share Config.ValueCacheBytes. Each evicts with the CLOCK algorithm, and balance moves the border
+// between them. It follows the rules of the cache: a pair that is read may push out any other, and a written one takes only free room, the
+// room of its old value, or that of other written ones. Until their checkpoint, new residents count as changes.
+
+// leastCacheShare is the part of the memory that the cache of values may always use.
+const leastCacheShare = 16
+
+// balance makes the residents and the cache of values fit into their memory. inherited is the size of the pairs that the cache has just lost
+// because they became resident. The caller holds checkpointer.running.
+func (s *Store) balance(inherited int64) {
+	r, all := s.residents.Table, s.cfg.ValueCacheBytes-s.keys.bytes
+	if r.Bytes() == 0 {
+		return
+	}
+	cache, pushedOut := s.valueCache.metrics(), s.valueCache.takePushedOut()
+	// The hand of the residents goes as far round as that of the cache has gone. A small cache would take it round too often.
+	const mostOfARound = 0.25
+	r.Sweep(0, int64(float64(r.Bytes())*min(float64(pushedOut)/float64(max(cache.LimitBytes, 1)), mostOfARound)))
+	r.Sweep(all-max(cache.Bytes-inherited, all/leastCacheShare), 2*r.Bytes()) // the first round may only take the second chances
+	s.valueCache.setLimit(max(all-r.Bytes(), all/leastCacheShare))
+}
+
+// balanceAside calls balance unless a checkpoint is running, which does that itself.
+func (s *Store) balanceAside() {
+	if s.checkpointer.running.TryLock() {
+		defer s.checkpointer.running.Unlock()
+		s.balance(0)
+	}
+}
+
+// takePushedOut returns the size of the pairs for which others were evicted since the last call.
+func (c *valueCache) takePushedOut() (bytes int64) {
+	for i := 0; c != nil && i < len(c.shards); i++ {
+		s := &c.shards[i]
+		s.mu.Lock()
+		bytes, s.pushedOut = bytes+s.pushedOut, 0
+		s.mu.Unlock()
+	}
+	return bytes
+}
+
+// setLimit changes the size of the cache.
+func (c *valueCache) setLimit(bytes int64) {
+	for i := 0; c != nil && i < len(c.shards); i++ {
+		for s := &c.shards[i]; !s.approach(bytes / int64(len(c.shards))); {
+		}
+	}
+}
+
+// approach moves the limit of a shard towards another one, in a step for which its readers can wait. It reports whether it has arrived.
+func (s *shard) approach(limit int64) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	pushedOut := s.pushedOut
+	s.limit = max(limit, min(s.limit, s.size())-2*maxChunkBytes)
+	s.shrink(nil)
+	s.pushedOut = pushedOut
+	return s.limit == limit
+}

@@ -1,0 +1,85 @@
+package leaves
+
+import (
+	"encoding/binary"
+	"fmt"
+	"testing"
+)
+
+func keyAt(position uint32, k int) []byte {
+	return fmt.Append(binary.BigEndian.AppendUint32([]byte{0x80, 0, 1}, position), k)
+}
+
+func newTable() *Table { return New(func(byte) bool { return true }) }
+
+// The keys of one slot are all resident, however many there are, and no leaf is so large that its copy would delay a request.
+func TestABranchTakesAnyNumberOfKeys(t *testing.T) {
+	const keys = 30_000
+	table, value := newTable(), make([]byte, 100)
+	for k := range keys {
+		if !table.Put(keyAt(uint32(k)*2654435761, k), value, uint64(k+1), true) {
+			t.Fatalf("key %d is refused", k)
+		}
+	}
+	p, rank := table.pageOf(keyAt(0, 0))
+	for _, l := range p.branch(rank).split.leaves {
+		if len(l.chunks) > splitChunks {
+			t.Errorf("a leaf has %d chunks", len(l.chunks))
+		}
+	}
+	for k := range keys {
+		if f, ok := table.Peek(keyAt(uint32(k)*2654435761, k)); !ok || f.Write != uint64(k+1) {
+			t.Fatalf("key %d is found as %v, %v", k, f, ok)
+		}
+	}
+	if each := table.Bytes() / keys; each > 150 {
+		t.Errorf("a pair of 112 bytes takes %d", each)
+	}
+	table.Clear([]byte{0x80}, []byte{0x81}, keys)
+	if table.Len() != 0 || table.Bytes() > 40<<10 {
+		t.Errorf("%d keys and %d bytes are left after Clear", table.Len(), table.Bytes())
+	}
+}
+
+// A client that chooses keys with one hash must not make each lookup slow.
+func TestCollidingKeysAreRefused(t *testing.T) {
+	table := newTable()
+	for k := range 10 * maxRun {
+		table.Put(keyAt(7, k), nil, uint64(k+1), true)
+	}
+	if table.Len() > maxRun {
+		t.Errorf("a run has %d keys", table.Len())
+	}
+}
+
+// A window keeps its versions through an overwrite, an eviction and a flush, and their memory counts until it is closed.
+func TestAWindowKeepsItsVersions(t *testing.T) {
+	table := newTable()
+	for k := range 3 {
+		table.Put(keyAt(uint32(k), k), []byte("old"), 1, true)
+	}
+	w := table.Open(1)
+	table.Put(keyAt(0, 0), []byte("new"), 2, false)
+	table.Get(keyAt(2, 2), nil)
+	table.Release(table.Capture(2))
+	table.Put(keyAt(0, 0), []byte("end"), 3, false)
+	if table.Sweep(0, 400); table.Len() != 2 {
+		t.Fatalf("the sweep leaves %d keys, want the changed one and the used one", table.Len())
+	}
+	before := table.Bytes()
+	table.Clear([]byte{0x80}, []byte{0x81}, 4)
+	var got []string
+	for c := w.Cursor(nil, nil, false); ; {
+		key, value, ok := c.Next()
+		if !ok {
+			break
+		}
+		got = append(got, string(key[rankLen:])+string(value))
+	}
+	if fmt.Sprint(got) != "[0old 1old 2old]" || table.Bytes() != before {
+		t.Errorf("the window shows %q, and the table counts %d of %d bytes", got, table.Bytes(), before)
+	}
+	if w.Close(); table.Bytes() >= before {
+		t.Errorf("%d bytes stay after the window", table.Bytes())
+	}
+}
