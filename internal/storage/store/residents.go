@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/quorddb/quord/internal/base/prefetch"
 	"github.com/quorddb/quord/internal/storage/kv"
 	"github.com/quorddb/quord/internal/storage/store/leaves"
 )
@@ -83,6 +84,9 @@ func (r *residents) divide(ops []kv.Op, number uint64, mayPut bool) {
 		r.rest = make([]kv.Op, 0, len(ops)) // to grow would take several times as much
 	}
 	for i := len(ops) - 1; i >= 0; i-- {
+		if (len(ops)-1-i)%kv.MaxPrefetch == 0 && len(ops) > kv.MaxPrefetch {
+			r.prefetchChanges(ops[max(i+1-kv.MaxPrefetch, 0) : i+1])
+		}
 		op := &ops[i]
 		if op.Kind == kv.DeleteRange || !r.Covers(op.Key) {
 			r.rest = append(r.rest, *op)
@@ -131,3 +135,17 @@ func (r *residents) prefetch(rest []wanted, keys [][]byte) []wanted {
 	}
 	return rest
 }
+
+// prefetchChanges prefetches what divide needs for at most kv.MaxPrefetch operations.
+func (r *residents) prefetchChanges(ops []kv.Op) {
+	var keys [kv.MaxPrefetch][]byte
+	for i := range ops {
+		keys[i] = ops[i].Key
+		prefetch.Bytes(ops[i].Key)
+		prefetch.Bytes(ops[i].Value[:min(len(ops[i].Value), usualValue)])
+	}
+	r.Prefetch(keys[:len(ops)])
+}
+
+// usualValue is the length up to which values are prefetched.
+const usualValue = 192

@@ -1,5 +1,10 @@
 package store
 
+import (
+	"runtime"
+	"sync"
+)
+
 // After a crash, the caller evaluates the entries of the journal again, and each needs the old value of its key. A lookup in Pebble takes
 // many times as long as that evaluation, but a scan reads a key in a fraction of it. So Open reads the hashed keys into the table of residents.
 
@@ -8,6 +13,8 @@ const (
 	minWarmedBacklog = 4 << 20
 	// warmedPerByte is how many bytes of pairs a scan reads in less time than the lookups for one byte of the journal take.
 	warmedPerByte = 16
+	// warmedStep is the number of second bytes of the keys that one goroutine reads at a time.
+	warmedStep = 4
 )
 
 // warm makes short pairs of Pebble resident, if the journal is long and they may fit. It is for Open, while nobody else uses the store.
@@ -16,7 +23,7 @@ func (s *Store) warm() {
 	if s.backlog.Load() < min(minWarmedBacklog, s.cfg.CheckpointBytes/2) || s.cfg.Hashed == nil {
 		return
 	}
-	var kinds [][2][]byte
+	var kinds []byte
 	var stored uint64
 	for first := range byte(0xff) {
 		lower, upper := []byte{first}, []byte{first + 1}
@@ -27,11 +34,28 @@ func (s *Store) warm() {
 		if stored += size; err != nil || int64(stored) > 2*room { // tables hold old values too
 			return
 		}
-		kinds = append(kinds, [2][]byte{lower, upper})
+		kinds = append(kinds, first)
 	}
+	parts := make(chan [2][]byte, len(kinds)*256/warmedStep)
 	for _, kind := range kinds {
-		s.warmRange(kind[0], kind[1], room)
+		for second := 0; second < 256; second += warmedStep {
+			lower, upper := []byte{kind, byte(second)}, []byte{kind, byte(second + warmedStep)}
+			if second+warmedStep == 256 {
+				upper = []byte{kind + 1}
+			}
+			parts <- [2][]byte{lower, upper}
+		}
 	}
+	close(parts)
+	var all sync.WaitGroup
+	for range min(runtime.GOMAXPROCS(0), len(parts)) {
+		all.Go(func() {
+			for part := range parts {
+				s.warmRange(part[0], part[1], room)
+			}
+		})
+	}
+	all.Wait()
 }
 
 // warmRange loads the keys in [lower, upper), until the residents take room bytes. It ends at damage, which the readers of the keys report.

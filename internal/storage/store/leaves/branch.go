@@ -102,12 +102,10 @@ func (d *directory) page(rank uint64) *page {
 	return nil
 }
 
-// add adds the page of a rank. Only one goroutine at a time may call it.
+// add adds the page of a rank. Only one goroutine at a time may add that page.
 func (d *directory) add(rank uint64) *page {
 	pages, p := &d[byte(rank>>48)], new(page)
-	if pages.Load() == nil {
-		pages.Store(new([256]atomic.Pointer[page]))
-	}
+	pages.CompareAndSwap(nil, new([256]atomic.Pointer[page]))
 	pages.Load()[byte(rank>>40)].Store(p)
 	return p
 }

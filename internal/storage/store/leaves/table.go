@@ -283,7 +283,8 @@ func (t *Table) Remove(key []byte) {
 	t.bytes.Add(b.tidy(l) - before)
 }
 
-// Load adds a pair that the table Takes and that is on disk, unless the table has the key or no room. Nobody else may use the table meanwhile.
+// Load adds a pair that the table Takes and that is on disk, unless the table has the key or no room. Meanwhile other goroutines may only load
+// keys with other first two bytes.
 func (t *Table) Load(key, value []byte) {
 	p, rank := t.makePage(key)
 	b, position := p.branch(rank), uint32(rank)
