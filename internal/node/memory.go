@@ -42,10 +42,12 @@ func sharesOf(memory config.Size) cacheShares {
 	return cacheShares{blocks: m/4 - m/32, strings: m / 32, memTable: maxMemTableBytes, values: m / 4, pages: m / 16, accesses: m / 32, journal: min(m/8, maxJournalBytes), changes: min(m/8, maxChangesBytes)}
 }
 
-// hashed returns store.Config.Hashed. A small cache has too few keys in each slot, so its leaves would be half empty.
+// leastForResidents is the least cache of values with residents. A smaller one has so few keys of each slot that its leaves would be half empty.
+var leastForResidents int64 = 192 << 20
+
+// hashed returns store.Config.Hashed.
 func (s cacheShares) hashed() func(first byte) bool {
-	const leastValues = 192 << 20
-	if s.values < leastValues {
+	if s.values < leastForResidents {
 		return nil
 	}
 	return statemachine.IsHashed

@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"regexp"
 	"time"
@@ -24,6 +25,8 @@ type trial struct {
 	phases         []phase
 	// steady is the work of the clients whose longest wait is measured after the phases, or nil.
 	steady []string
+	// killedUnder is the operation under whose load Quord is killed at the end. If it is empty, Quord is killed at rest.
+	killedUnder string
 }
 
 // phase is a fixed number of operations. Its time includes the checkpoints and compactions that it leaves.
@@ -49,9 +52,20 @@ func trials(keys int) []trial {
 	}
 	strings := many("strings", "SET key:<k> <100B>", "GET key:<k>")
 	strings.steady = []string{"SET key:<k> <100B>", "GET key:<k>"}
+	const renew = "SET key:<k> <100B> EX 86400"
+	few := keys * 2 / 5
+	sessions := trial{name: "sessions", peer: valkey, keys: few, pipeline: 16, killedUnder: renew, phases: []phase{
+		{name: "load", operation: renew, operations: few, inOrder: true, last: true, wanted: 0.75},
+		{name: "renew by SET", operation: renew, operations: 2 * few, last: true, wanted: 1},
+		{name: "renew by EXPIRE", operation: "EXPIRE key:<k> 86400", operations: few, last: true, wanted: 0.75},
+		{name: "renew by GETEX", operation: "GETEX key:<k> EX 86400", operations: few, last: true, wanted: 0.75},
+	}}
+	shortLived := trial{name: "keys for 5 s", peer: valkey, keys: few, pipeline: 16, phases: []phase{
+		{name: "write and expire", operation: "SET key:<k> <100B> EX 5", operations: few, inOrder: true, last: true, wanted: 0.75},
+	}}
 	const batch, mset = 50, "MSET 50( key:<any> <1000B> )"
 	fifth := keys / 5 / batch
-	return []trial{strings, many("hashes", "HSET key:<k> 5( field% <20B> )", "HGETALL key:<k>"), {
+	return []trial{strings, sessions, shortLived, many("hashes", "HSET key:<k> 5( field% <20B> )", "HGETALL key:<k>"), {
 		name: "values of 1 kB", peer: kvrocks, memory: 1024, keys: 1, elements: 5 * keys, pipeline: 1, phases: []phase{
 			{name: "first fifth of the load", operation: mset, operations: fifth},
 			{operation: mset, operations: 3 * fifth},
@@ -84,7 +98,7 @@ func BindLarge(flags *flag.FlagSet) func(context.Context, io.Writer) error {
 	o := largeOptions{options: options{duration: time.Minute, rounds: 3, connections: 50}}
 	o.bind(flags)
 	flags.Lookup("duration").Usage = "how long the longest wait is measured"
-	flags.IntVar(&o.keys, "keys", 5_000_000, "number of strings, of hashes, and of values of 1 kB")
+	flags.IntVar(&o.keys, "keys", 5_000_000, "number of strings, of hashes, and of values of 1 kB; two fifths as many keys have an expiry")
 	return func(ctx context.Context, out io.Writer) error { return o.measure(ctx, out) }
 }
 
@@ -159,9 +173,26 @@ func (o largeOptions) take(ctx context.Context, s *server, t trial) (result outc
 	kb, err := cluster.ProcessField(fmt.Sprintf("/proc/%d/status", s.pid), "VmHWM:")
 	result.memory = float64(kb<<10) / 1e6
 	if err == nil && s.restart != nil {
-		result.restart, err = s.restart(ctx)
+		result.restart, err = t.crash(ctx, s, g)
 	}
 	return result, err
+}
+
+// loadBeforeKill is long enough for a checkpoint and a part of the next one.
+const loadBeforeKill = 15 * time.Second
+
+// crash kills Quord, and returns how long it takes to be ready again. The generator is useless afterwards.
+func (t trial) crash(ctx context.Context, s *server, g *generator) (time.Duration, error) {
+	if t.killedUnder != "" {
+		ended := make(chan error, 1)
+		go func() { ended <- g.repeat(ctx, t.killedUnder, math.MaxInt/2, t.pipeline, false) }() // until its connections break
+		select {
+		case err := <-ended:
+			return 0, fmt.Errorf("the load before the kill: %w", err)
+		case <-time.After(loadBeforeKill):
+		}
+	}
+	return s.restart(ctx)
 }
 
 // lastCheckpointAfter is the time without writes within which Quord begins a checkpoint of the latest ones.

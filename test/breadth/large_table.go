@@ -56,7 +56,11 @@ func writeComparisons(out io.Writer, all []comparison) {
 		c.writeFigure(out, "bytes written for a byte of the last fifth", "%.1f", func(o outcome) float64 { return o.written })
 		c.writeFigure(out, fmt.Sprintf("longest wait at %d requests a second, ms", steadyRate), "%.0f",
 			func(o outcome) float64 { return float64(o.longestWait) / float64(time.Millisecond) })
-		c.writeFigure(out, "ready after kill -9, seconds", "%.1f", func(o outcome) float64 { return o.restart.Seconds() })
+		kill := "kill -9"
+		if c.killedUnder != "" {
+			kill += " under load"
+		}
+		c.writeFigure(out, "ready after "+kill+", seconds", "%.1f", func(o outcome) float64 { return o.restart.Seconds() })
 	}
 }
 

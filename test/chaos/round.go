@@ -140,13 +140,14 @@ func runRound(ctx context.Context, o options, seed uint64, length time.Duration)
 func (r *round) draw(rng *rand.Rand, o options) cluster.Config {
 	pick := func(of ...int) int { return of[rng.IntN(len(of))] }
 	cfg := cluster.Config{
-		Nodes: pick(3, 4, 5, 5, 6), Tablets: pick(1, 1, 16, 64), Tags: []string{"testclock", "testdisk", "testlanes", "testnames", "testschedule"},
+		Nodes: pick(3, 4, 5, 5, 6), Tablets: pick(1, 1, 16, 64), Tags: []string{"testclock", "testdisk", "testlanes", "testleaves", "testnames", "testschedule"},
 		ReplaceAfter: time.Duration(pick(3, 10, 300)) * time.Second,
 	}
 	if o.nodes != 0 {
 		cfg.Nodes = o.nodes
 	}
-	cfg.Flags = []string{"--memory", "64MiB"} // so little that the store soon flushes its memtables
+	// So little that the store soon flushes its memtables. With the larger size it keeps residents.
+	cfg.Flags = []string{"--memory", []string{"64MiB", "65MiB"}[r.seed%2]}
 	if o.debug {
 		cfg.Flags = append(cfg.Flags, "--log-level", "debug")
 	}

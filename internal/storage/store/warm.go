@@ -3,6 +3,7 @@ package store
 import (
 	"runtime"
 	"sync"
+	"time"
 )
 
 // After a crash, the caller evaluates the entries of the journal again, and each needs the old value of its key. A lookup in Pebble takes
@@ -15,6 +16,8 @@ const (
 	warmedPerByte = 16
 	// warmedStep is the number of second bytes of the keys that one goroutine reads at a time.
 	warmedStep = 4
+	// replayTime is for how long compactions then leave the processors to the caller.
+	replayTime = 3 * time.Second
 )
 
 // warm makes short pairs of Pebble resident, if the journal is long and they may fit. It is for Open, while nobody else uses the store.
@@ -56,6 +59,7 @@ func (s *Store) warm() {
 		})
 	}
 	all.Wait()
+	s.compactions.rest(replayTime)
 }
 
 // warmRange loads the keys in [lower, upper), until the residents take room bytes. It ends at damage, which the readers of the keys report.

@@ -83,3 +83,13 @@ func TestAWindowKeepsItsVersions(t *testing.T) {
 		t.Errorf("%d bytes stay after the window", table.Bytes())
 	}
 }
+
+// A reply is sent while later Writes overwrite its key.
+func TestAValueOutlivesItsVersion(t *testing.T) {
+	table, key := newTable(), keyAt(0, 0)
+	table.Put(key, []byte("old"), 1, true)
+	read, _ := table.Get(key, nil)
+	if table.Put(key, []byte("new"), 2, false); string(read.Value) != "old" {
+		t.Errorf("a value that was read becomes %q", read.Value)
+	}
+}
