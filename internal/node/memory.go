@@ -24,7 +24,7 @@ type cacheShares struct {
 }
 
 const (
-	// maxJournalBytes bounds the size of the journal that is replayed after a crash.
+	// maxJournalBytes bounds the size of the journal that is replayed after a crash, unless the store has many residents.
 	maxJournalBytes = 128 << 20
 	// maxChangesBytes bounds the time of a checkpoint.
 	maxChangesBytes = 384 << 20

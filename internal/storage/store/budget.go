@@ -18,7 +18,9 @@ func (s *Store) balance(inherited int64) {
 	// The hand of the residents goes as far round as that of the cache has gone. A small cache would take it round too often.
 	const mostOfARound = 0.25
 	r.Sweep(0, int64(float64(r.Bytes())*min(float64(pushedOut)/float64(max(cache.LimitBytes, 1)), mostOfARound)))
-	r.Sweep(all-max(cache.Bytes-inherited, all/leastCacheShare), 2*r.Bytes()) // the first round may only take the second chances
+	room := all - max(cache.Bytes-inherited, all/leastCacheShare)
+	s.stretch(room)
+	r.Sweep(room, 2*r.Bytes()) // the first round may only take the second chances
 	s.valueCache.setLimit(max(all-r.Bytes(), all/leastCacheShare))
 }
 

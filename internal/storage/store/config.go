@@ -25,6 +25,7 @@ type Config struct {
 	// CheckpointBytes is the size of the journal that triggers a checkpoint (default 128 MiB). The latest version of
 	// each changed key stays in memory until then, and so do the log entries. If these take ChangesBytes, they trigger one too (default three times
 	// CheckpointBytes). Writes wait when there is three times as much of either. A disk of less than 16 GiB may lower both (room.go).
+	// Many residents let the journal grow further (stretch.go).
 	CheckpointBytes, ChangesBytes int64
 	// MemTableBytes is the size of Pebble's memtables (default 8 MiB). Up to four of them exist at a time, in addition
 	// to CacheBytes.

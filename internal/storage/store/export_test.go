@@ -100,3 +100,6 @@ func (s *Store) HasGivenUp() bool {
 
 // EndBusyTime makes the store expect no further writes, as a pause would.
 func (s *Store) EndBusyTime() { s.space.givingUp.busyAt.Store(nil) }
+
+// JournalLimit returns the size of the journal that triggers a checkpoint.
+func (s *Store) JournalLimit() int64 { return s.journalBytes() }

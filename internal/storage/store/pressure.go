@@ -4,7 +4,7 @@ package store
 // those of the group to the journal, within Apply. It does nothing if the checkpoint might fill the disk.
 func (s *Store) CheckpointSoon() {
 	if s.checkpointBytes() <= s.space.room.usable() {
-		s.Evaluated(maxEffort)
+		s.addEffort(maxEffort)
 	}
 }
 

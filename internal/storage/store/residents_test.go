@@ -260,3 +260,20 @@ func TestALongJournalMakesOpenReadTheKeys(t *testing.T) {
 		t.Errorf("a key of the journal has the value %.20q", value)
 	}
 }
+
+// Many residents make checkpoints rarer. If they do not fit, a start would have to look up each key of the longer journal.
+func TestTheJournalGrowsWhileTheResidentsFit(t *testing.T) {
+	const usual = 256 << 10
+	h := newHarness(t, store.Config{CheckpointBytes: usual, ValueCacheBytes: 4 << 20, Hashed: allHashed})
+	defer h.Close()
+	limitWith := func(keys int) int64 {
+		setHashed(t, h.store, 0, keys, strings.Repeat("v", 200))
+		if err := h.store.Checkpoint(); err != nil {
+			t.Fatal(err)
+		}
+		return h.store.JournalLimit()
+	}
+	if few, many, tooMany := limitWith(1000), limitWith(10_000), limitWith(30_000); few != usual || many < 2*usual || tooMany != usual {
+		t.Errorf("the journal has up to %d, %d and %d bytes; usual are %d", few, many, tooMany, usual)
+	}
+}

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"math"
 	"runtime"
 	"sync"
 	"time"
@@ -14,6 +15,8 @@ const (
 	minWarmedBacklog = 4 << 20
 	// warmedPerByte is how many bytes of pairs a scan reads in less time than the lookups for one byte of the journal take.
 	warmedPerByte = 16
+	// storedPerResident is how many times as large the tables of some pairs may be, since they hold old values too.
+	storedPerResident = 3
 	// warmedStep is the number of second bytes of the keys that one goroutine reads at a time.
 	warmedStep = 4
 	// replayTime is for how long compactions then leave the processors to the caller.
@@ -23,21 +26,12 @@ const (
 // warm makes short pairs of Pebble resident, if the journal is long and they may fit. It is for Open, while nobody else uses the store.
 func (s *Store) warm() {
 	room := min(warmedPerByte*s.backlog.Load(), (s.cfg.ValueCacheBytes-s.keys.bytes)*(leastCacheShare-1)/leastCacheShare)
-	if s.backlog.Load() < min(minWarmedBacklog, s.cfg.CheckpointBytes/2) || s.cfg.Hashed == nil {
+	if s.backlog.Load() < min(minWarmedBacklog, s.cfg.CheckpointBytes/2) {
 		return
 	}
-	var kinds []byte
-	var stored uint64
-	for first := range byte(0xff) {
-		lower, upper := []byte{first}, []byte{first + 1}
-		if !s.cfg.Hashed(first) || !s.firstBytes.mayContain(lower, upper) {
-			continue
-		}
-		size, err := s.db.EstimateDiskUsage(stateKey(lower), stateKey(upper))
-		if stored += size; err != nil || int64(stored) > 2*room { // tables hold old values too
-			return
-		}
-		kinds = append(kinds, first)
+	kinds, stored := s.hashedKinds()
+	if len(kinds) == 0 || stored > storedPerResident*room {
+		return
 	}
 	parts := make(chan [2][]byte, len(kinds)*256/warmedStep)
 	for _, kind := range kinds {
@@ -60,6 +54,21 @@ func (s *Store) warm() {
 	}
 	all.Wait()
 	s.compactions.rest(replayTime)
+}
+
+// hashedKinds returns the first bytes of the keys in use that may be resident, and about the size of their tables.
+func (s *Store) hashedKinds() (kinds []byte, stored int64) {
+	for first := range byte(0xff) {
+		lower, upper := []byte{first}, []byte{first + 1}
+		if s.residents.Covers(lower) && s.firstBytes.mayContain(lower, upper) {
+			size, err := s.db.EstimateDiskUsage(stateKey(lower), stateKey(upper))
+			if err != nil { // the readers of the damaged part report it
+				return nil, math.MaxInt64
+			}
+			kinds, stored = append(kinds, first), stored+int64(size)
+		}
+	}
+	return kinds, stored
 }
 
 // warmRange loads the keys in [lower, upper), until the residents take room bytes. It ends at damage, which the readers of the keys report.
