@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"log/slog"
-	"net"
 
 	"github.com/quorddb/quord/internal/cli/rdbsave"
 	"github.com/quorddb/quord/internal/front/httpd"
@@ -34,9 +33,6 @@ func openNodeWith(ctx context.Context, cfg config.Serve, log *slog.Logger, stand
 	backup, err := backupOfNode(cfg, log)
 	if err != nil {
 		return nil, err
-	}
-	if standalone != nil && standalone.Dump != nil {
-		backup = func(ctx context.Context, _ func() net.Conn) error { return standalone.Dump.Save(ctx) }
 	}
 	b := thisBuild()
 	n, err := node.OpenWith(ctx, cfg, httpd.Build{Version: b.Version, Commit: b.Commit}, log, backup, rdbsave.Prepare, standalone)

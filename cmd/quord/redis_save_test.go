@@ -127,6 +127,7 @@ func TestTheWayBackToRedis(t *testing.T) {
 // A backup script can trust LASTSAVE and INFO, and no save destroys a file of Redis.
 func TestSaveKeepsOtherFilesAndKnowsItsOwn(t *testing.T) {
 	f := newFixture(t)
+	f.env = []string{"QUORD_AUTO_SAVE=false"}
 	const line = redisServer + "--appendonly yes"
 	old := appendOnlyFile("SET k old")
 	f.write("appendonly.aof", old)
@@ -167,16 +168,14 @@ func TestSaveKeepsOtherFilesAndKnowsItsOwn(t *testing.T) {
 	}
 }
 
-// As in Redis, the file of SHUTDOWN SAVE has every acknowledged write.
-func TestShutdownSaveUnderWrites(t *testing.T) {
-	f := newFixture(t)
-	n := f.start(redisServer)
+// shutdownUnderWrites sends SHUTDOWN SAVE while a client increments n, and returns the number of its acknowledged writes.
+func (f *fixture) shutdownUnderWrites() int64 {
 	var acknowledged atomic.Int64
 	db, ended := f.client(), make(chan struct{})
 	go func() {
 		defer close(ended)
 		for {
-			if _, err := db.Do(t.Context(), "INCR", "n"); err != nil {
+			if _, err := db.Do(f.Context(), "INCR", "n"); err != nil {
 				return
 			}
 			acknowledged.Add(1)
@@ -184,13 +183,21 @@ func TestShutdownSaveUnderWrites(t *testing.T) {
 	}()
 	f.await("a write", func() bool { return acknowledged.Load() > 0 })
 	f.run("redis-cli -p $PORT shutdown save", 0, "")
-	f.must(n.Wait())
 	<-ended
-	f.must(os.RemoveAll(filepath.Join(f.dir, "quord-node")))
-	f.start(redisServer)
-	if got := f.do(f.client(), "INCRBY n 0").(int64); got < acknowledged.Load() {
-		t.Errorf("the file has %d of %d writes", got, acknowledged.Load())
+	return acknowledged.Load()
+}
+
+// As in Redis, the file of SHUTDOWN SAVE has every acknowledged write, and is complete when the connection ends.
+func TestShutdownSaveUnderWrites(t *testing.T) {
+	f := newFixture(t)
+	n := f.start(redisServer)
+	acknowledged := f.shutdownUnderWrites()
+	f.write("next/dump.rdb", f.read("dump.rdb"))
+	f.start(redisServer + "--dir next")
+	if got := f.do(f.client(), "INCRBY n 0").(int64); got < acknowledged {
+		t.Errorf("the file has %d of %d writes", got, acknowledged)
 	}
+	f.must(n.Wait())
 }
 
 // An upgrade of the image applies a password that was ignored, but evicts no keys because of a limit that was ignored.
@@ -255,34 +262,19 @@ func TestNoFileLacksALedger(t *testing.T) {
 	}
 }
 
-// If Redis has gone on from the last save, a node warns of the newer files, and keeps them.
+// After `redis-cli shutdown save && redis-server`, Redis has every acknowledged write, and keeps its files.
 func TestRedisGoesOnAfterShutdownSave(t *testing.T) {
-	shorttest.Skip(t, shorttest.Program)
-	const redis = "/usr/bin/redis-server"
-	if _, err := os.Stat(redis); err != nil {
-		t.Skip("needs " + redis)
-	}
-	for appendOnly, shutdown := range map[string]string{"no": "save", "yes": "nosave"} {
-		t.Run("appendonly "+appendOnly, func(t *testing.T) {
-			f := newFixture(t)
-			args := " --bind 127.0.0.1 --port $PORT --appendonly " + appendOnly
-			n := f.start("redis-server" + args)
-			f.want("1", "INCR n")
-			f.run("redis-cli -p $PORT shutdown save", 0, "")
-			f.must(n.Wait())
-			n = f.start(redis + args)
-			f.want("2", "INCR n")
-			f.run("redis-cli -p $PORT shutdown "+shutdown, 0, "")
-			f.must(n.Wait())
-			n = f.startUntil("redis-server"+args, "are not loaded")
-			f.want("1", "GET n")
-			f.run("redis-cli -p $PORT shutdown nosave", 0, "")
-			f.must(n.Wait())
-			f.must(os.Rename(filepath.Join(f.dir, "quord-node"), filepath.Join(f.dir, "old")))
-			f.start("redis-server" + args)
-			f.want("2", "GET n")
-		})
-	}
+	withRealRedis(t, func(f *fixture, args string) {
+		n := f.start("redis-server" + args)
+		acknowledged := f.shutdownUnderWrites()
+		redis := f.start(realRedis + args)
+		f.want(fmt.Sprint(acknowledged+1), "INCR n")
+		f.must(n.Wait())
+		f.stop(redis)
+		f.run("redis-server"+args, 1, "delete quord-node to import the newer data")
+		f.must(os.Rename(filepath.Join(f.dir, "quord-node"), filepath.Join(f.dir, "old")))
+		f.serve("redis-server"+args, fmt.Sprint(acknowledged+1), "GET n")
+	})
 }
 
 // As in format 5, neither an old backup nor the files of another server keep a node from starting after SHUTDOWN SAVE.

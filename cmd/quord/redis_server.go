@@ -19,6 +19,7 @@ import (
 	"github.com/quorddb/quord/internal/cli/redisconf"
 	"github.com/quorddb/quord/internal/cli/standalone"
 	"github.com/quorddb/quord/internal/cluster/registry"
+	"github.com/quorddb/quord/internal/front/operator"
 	"github.com/quorddb/quord/internal/front/server"
 	"github.com/quorddb/quord/internal/node"
 	"github.com/quorddb/quord/internal/node/config"
@@ -54,13 +55,14 @@ func (a *app) redisServer() *cobra.Command {
 		Long: "Run a single node with the arguments and the redis.conf of Redis, until SIGTERM, SIGINT or SHUTDOWN. A link to this\n" +
 			"binary with the name redis-server does the same. A - reads settings from the standard input.\n\n" +
 			"The settings apply at every start: --port, --bind, --unixsocket, --dir, --requirepass, --aclfile, --maxmemory and\n" +
-			"others. Those without a meaning, such as --save, are named in the log. An unknown one stops the start, as does a\n" +
+			"others. Those without a meaning, such as --hz, are named in the log. An unknown one stops the start, as does a\n" +
 			"protection that Quord lacks. Clients on other machines need a password, unless you give --protected-mode no\n" +
 			"or QUORD_PROTECTED_MODE=no.\n\n" +
 			"The first start imports the files of Redis in --dir, and leaves them as they are. The node keeps its own data in\n" +
 			"quord-node below that directory. `quord serve` with the same --dir lets it grow into a cluster.\n\n" +
-			"SAVE and BGSAVE write the files of Redis anew, and keep the old ones under other names. To go back to Redis, stop the\n" +
-			"server, and run the same command once with QUORD_SAVE_AND_EXIT=true.\n\n" +
+			"SAVE and BGSAVE write the files of Redis anew, and keep the old ones under other names. So do save points and a stop,\n" +
+			"unless you set QUORD_AUTO_SAVE=false. To go back to Redis, stop the server, and run the same command once with\n" +
+			"QUORD_SAVE_AND_EXIT=true. QUORD_IGNORE_REDIS_FILES=true starts the node although Redis has written its files since.\n\n" +
 			"For tests: with QUORD_TEMPORARY=true, and neither dir nor QUORD_DIR, the node starts empty, and its data is removed at its end.",
 		Example:            "  quord redis-server --port 7000 --requirepass secret\n  quord redis-server /etc/redis/redis.conf --daemonize no",
 		DisableFlagParsing: true, DisableFlagsInUseLine: true,
@@ -146,10 +148,15 @@ func (a *app) runStandalone(ctx context.Context, s *redisconf.Settings, out io.W
 		return err
 	}
 	defer dir.Close()
+	defer func() { err = dir.WithDump(err) }()
+	if dir.Retired != "" {
+		log.Warn("the files of Redis are newer than the node, which has taken no write, so a new node imports them. "+
+			"The old one is kept; delete it when you no longer need it", "old", dir.Retired)
+	}
 	removePID := func() {}
 	defer func() { removePID() }()
 	if s.SaveAndExit {
-		if err := saveAndExit(ctx, s.Node, dir.Path, dir.Leave, log); err != nil || s.ImageDir == "" {
+		if err := saveAndExit(ctx, s.Node, dir, log); err != nil || s.ImageDir == "" {
 			return err
 		}
 		return fmt.Errorf("the data is saved in %s, but the settings of the image name %s: if your Redis reads that, move the files there first",
@@ -157,17 +164,17 @@ func (a *app) runStandalone(ctx context.Context, s *redisconf.Settings, out io.W
 	}
 	var dump *server.Dump
 	if s.Node.BackupTo == "" {
-		save := func(ctx context.Context, connect func() net.Conn) (time.Time, error) {
-			return dir.Save(ctx, connect, log)
+		save := func(ctx context.Context, connect func() net.Conn, job operator.Job) (time.Time, error) {
+			return dir.Save(ctx, connect, job, log)
 		}
-		dump = server.NewDump(save, dir.SavedAt(), dir.RanBefore)
+		dump = server.NewDump(server.DumpConfig{Write: save, Unsaved: dir.Unsaved, Points: s.SavePoints, SavedAt: dir.SavedAt(), RanBefore: dir.RanBefore})
 	}
 	serving, shutdown := context.WithCancel(ctx)
 	defer shutdown()
 	open := func(ctx context.Context, cfg config.Serve, log *slog.Logger) (runningNode, error) {
 		cfg.Dir = dir.Path
 		return openNodeWith(ctx, cfg, log, &node.Standalone{
-			Standalone: server.Standalone{Protected: s.Protected, Settings: s.Shown, Shutdown: shutdown, Dump: dump},
+			Standalone: server.Standalone{Protected: s.Protected, Settings: s.Shown, Shutdown: shutdown, BeforeWrite: dir.BeforeWrite, Dump: dump},
 			Binds:      s.Binds,
 			Prepare: func(ctx context.Context, connect func() net.Conn) error {
 				removePID = standalone.WritePID(s.PIDFile, log) // only now, because the file may be that of a server which holds the port
@@ -179,25 +186,21 @@ func (a *app) runStandalone(ctx context.Context, s *redisconf.Settings, out io.W
 		started()
 		standalone.Announce(s, out, log)
 	})
-	if err != nil || !dump.OwesSave() {
-		return err
+	if err == nil && dump.HasAllWrites() {
+		dir.MarkSaved()
 	}
-	log.Info("clients have written during SHUTDOWN SAVE, so the node saves again")
-	return saveAndExit(ctx, s.Node, dir.Path, func(ctx context.Context, connect func() net.Conn, log *slog.Logger) error {
-		_, err := dir.Save(ctx, connect, log)
-		return err
-	}, log)
+	return err
 }
 
-// saveAndExit runs the node without clients, until save has written the files of Redis.
-func saveAndExit(ctx context.Context, cfg config.Serve, dir string, save func(context.Context, func() net.Conn, *slog.Logger) error, log *slog.Logger) error {
-	cfg.Dir, cfg.UnixSocket, cfg.BackupTo = dir, "", ""
+// saveAndExit runs the node without clients, until it has written the files of Redis.
+func saveAndExit(ctx context.Context, cfg config.Serve, dir *standalone.Dir, log *slog.Logger) error {
+	cfg.Dir, cfg.UnixSocket, cfg.BackupTo = dir.Path, "", ""
 	if !node.Exists(cfg.Dir) {
 		return errors.New("the import had not finished, so the files of Redis have all data")
 	}
 	tuneCollector(ctx, cfg)
 	n, err := openNodeWith(ctx, cfg, log, &node.Standalone{
-		Prepare: func(ctx context.Context, connect func() net.Conn) error { return save(ctx, connect, log) },
+		Prepare: func(ctx context.Context, connect func() net.Conn) error { return dir.Leave(ctx, connect, log) },
 	})
 	if err != nil {
 		return err

@@ -175,10 +175,10 @@ func appendOnlyFile(commands ...string) string {
 // A password or a user that the operator has removed must not let in even the first client.
 func TestRedisSettingsApplyAtEveryStart(t *testing.T) {
 	f := newFixture(t)
-	f.write("redis.conf", "bind 127.0.0.1 -192.0.2.1\nport $PORT\nrequirepass old\nuser app on >secret ~* +get\nmaxmemory 1gb\nsave 60 1\n")
+	f.write("redis.conf", "bind 127.0.0.1 -192.0.2.1\nport $PORT\nrequirepass old\nuser app on >secret ~* +get\nmaxmemory 1gb\nhz 20\nsave 60 1\n")
 	n := f.start("real-quord redis.conf --notify-keyspace-events Ex --appendonly yes --loglevel warning")
 	f.wantPorts(n, 1)
-	if log := f.read(f.log); !strings.Contains(log, `"save appendonly"`) {
+	if log := f.read(f.log); !strings.Contains(log, "settings=hz\n") {
 		t.Errorf("the log does not name the settings without a meaning:\n%s", log)
 	}
 	f.want("[maxmemory 1073741824 notify-keyspace-events xE]", "AUTH old; SET k v; CONFIG GET maxmemory notify*")
@@ -219,6 +219,7 @@ func TestRedisUsersCannotWidenTheirRights(t *testing.T) {
 // Clients see all data of Redis or none, and their writes are never replaced by it.
 func TestRedisDataIsImportedOnce(t *testing.T) {
 	f := newFixture(t)
+	f.env = []string{"QUORD_AUTO_SAVE=false"}
 	const line, part = redisServer + "--appendonly yes ", "appendonlydir/appendonly.aof.1.incr.aof"
 	f.write("appendonlydir/appendonly.aof.manifest", "file appendonly.aof.1.incr.aof seq 1 type i\n")
 	f.write(part, appendOnlyFile("SET stale 1", "SELECT 20", "SET far 1"))
@@ -265,6 +266,7 @@ func TestRedisDataThatIsCutOff(t *testing.T) {
 // Redis writes only an RDB file by default. Its keys, expiries and functions must all arrive.
 func TestRedisSnapshotIsImported(t *testing.T) {
 	f := newFixture(t)
+	f.env = []string{"QUORD_AUTO_SAVE=false"}
 	f.must(os.Mkdir(filepath.Join(f.dir, "source"), 0o700))
 	n := f.start(redisServer + "--dir source")
 	f.want("lib", `FUNCTION LOAD "#!lua name=lib\nredis.register_function('seven', function() return 7 end)"`)

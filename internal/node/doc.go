@@ -45,6 +45,7 @@
 //
 //   - publisher.mu is held while taking the locks of the transport's Send, so that frames keep their order.
 //   - publisher.stamped is held while the server delivers a message, so that those of two leaders keep their order.
+//   - Saver.mu in operator is held while taking Dump.mu in server.
 //   - Seats.mu in input is held while taking Loop.mu.
 //   - ahead.mu in input is held while taking session.mu, and the lock of the budget.
 //   - RunningScripts.largeRead in statemachine, for a script that has allocated 4 MiB, is held while taking the locks of reads

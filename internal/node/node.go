@@ -94,7 +94,7 @@ type Backup func(ctx context.Context, connect func() net.Conn) error
 func OpenWith(ctx context.Context, cfg config.Serve, build httpd.Build, log *slog.Logger, backup Backup, rdb server.PrepareRDB, standalone *Standalone) (*Node, error) {
 	key, fresh, err := loadKey(cfg.Dir)
 	if err != nil {
-		return nil, err
+		return nil, filesError{err}
 	}
 	start, err := cfg.Start(fresh)
 	if err != nil {
@@ -108,8 +108,10 @@ func OpenWith(ctx context.Context, cfg config.Serve, build httpd.Build, log *slo
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.sentinel.node = n
 	n.saver = operator.NewSaver(nil, log)
-	if backup != nil {
-		n.saver = operator.NewSaver(func(ctx context.Context) error { return backup(ctx, n.server.Load().ConnectBackup) }, log)
+	if dump := standalone.dump(); dump != nil {
+		n.saver = operator.NewSaver(dump.Save, log)
+	} else if backup != nil {
+		n.saver = operator.NewSaver(func(ctx context.Context, _ operator.Job) error { return backup(ctx, n.server.Load().ConnectBackup) }, log)
 	}
 	if shiftable {
 		log.Warn("this build is for tests of jumping clocks: its wall clock can be shifted")
@@ -134,10 +136,15 @@ func (n *Node) open(ctx context.Context, l listeners, key ed25519.PrivateKey, st
 	// data directory and syncs its parent, without which a crash could lose the directory with the key.
 	n.store, err = store.Open(n.storeConfig())
 	if err != nil {
-		return err
+		return filesError{err}
 	}
 	if key == nil {
 		if key, err = firstKey(n.cfg.Dir, n.store); err != nil {
+			return filesError{err}
+		}
+	}
+	if n.standalone == nil { // only that kind of node withdraws the mark at its first write
+		if err := WithdrawMark(n.cfg.Dir); err != nil {
 			return err
 		}
 	}
@@ -450,6 +457,9 @@ func (n *Node) serve(ctx context.Context, l listeners) error {
 	if err == nil {
 		err = n.sentinel.start(l, ofSentinel)
 	}
+	if err == nil {
+		n.spawn(func() { n.standalone.dump().FollowPoints(n.ctx) })
+	}
 	n.listening.Store(err == nil)
 	return err
 }
@@ -539,6 +549,7 @@ const handOverWithin = 3 * time.Second
 
 // Close transfers leadership, refuses new clients, finishes running requests and stops. It must be called only once.
 func (n *Node) Close(ctx context.Context) error {
+	n.saveAtStop(ctx)
 	n.saver.Stop(ctx)
 	n.handOver(ctx)
 	n.sentinel.stop()

@@ -87,6 +87,23 @@ func (s *Standalone) front() *server.Standalone {
 	return &s.Standalone
 }
 
+// dump returns nil unless the node writes the files of Redis. s may be nil.
+func (s *Standalone) dump() *server.Dump {
+	if s == nil {
+		return nil
+	}
+	return s.Dump
+}
+
+// saveAtStop makes the last save, if one is due and the node has not failed.
+func (n *Node) saveAtStop(ctx context.Context) {
+	select {
+	case <-n.worker.done:
+	default:
+		_ = n.standalone.dump().Stop(ctx, server.StopPlain) // it fails only if the save of a SHUTDOWN outlasts ctx, and the Saver logs that
+	}
+}
+
 // checkAlone refuses a node whose cluster has grown: the others could not reach it, and its users would replace theirs. s and reg may
 // be nil.
 func (s *Standalone) checkAlone(reg *registry.Registry) error {

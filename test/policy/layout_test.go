@@ -257,7 +257,8 @@ var layout = map[string]struct {
 	"internal/cli/migrate":    {shell, "client deployment format keycopy pattern rdb record redisfile role scratch search/catalog search/schema target tempdir"},
 	"internal/cli/redisconf":  {shell, "acl auth command config eviction node resp server tuning"},
 	"internal/cli/rdbsave":    {shell, "admin bloom client collection jsondump parts rdb server sketch target types/sparse"},
-	"internal/cli/standalone": {shell, "client config eviction migrate node rdb rdbsave record redisconf redisfile store tempdir"},
+	"internal/cli/lineage":    {pure, ""},
+	"internal/cli/standalone": {shell, "client config eviction lineage migrate node operator rdb rdbsave record redisconf redisfile store tempdir"},
 	"internal/cli/standby":    {shell, "admin archive backup client keycopy migrate moment promotion record role target"},
 }
 

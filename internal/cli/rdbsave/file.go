@@ -24,6 +24,30 @@ type Summary struct {
 	Dialect rdb.Dialect
 	// LacksIndexes and LacksProducers are set if the node has search indexes, or streams with idempotent producers.
 	LacksIndexes, LacksProducers bool
+	// HasJSON and HasBloom are set if the file has such keys.
+	HasJSON, HasBloom bool
+}
+
+// Servers names the servers that load the file. The Bloom filters of Valkey have another format.
+func (s Summary) Servers() string {
+	const modules = "Redis 8 with its modules, as in the official image"
+	switch {
+	case s.Dialect == rdb.OfValkey && s.HasBloom:
+		return "only Quord: Valkey cannot load the Bloom filters, nor Redis the expiries of fields"
+	case s.Dialect == rdb.OfValkey && s.HasJSON:
+		return "Valkey 9 and later with the module valkey-json"
+	case s.Dialect == rdb.OfValkey:
+		return "Valkey 9 and later"
+	case s.Dialect == rdb.OfRedis && (s.HasJSON || s.HasBloom):
+		return modules + ", and Redis Stack 7.4"
+	case s.Dialect == rdb.OfRedis:
+		return "Redis 7.4 and later"
+	case s.HasBloom:
+		return modules + ", and Redis Stack 7"
+	case s.HasJSON:
+		return modules + ", Redis Stack 7, and Valkey with the module valkey-json"
+	}
+	return "Redis 7 and later, and Valkey"
 }
 
 // errFieldExpires ends a file of the dialect rdb.Common.
@@ -36,12 +60,7 @@ var errLedger = errors.New("a file of Redis cannot hold the keys of a ledger: us
 const markField = "quord-save"
 
 // MarkOf returns the mark that Write has given to the file with this beginning, or "" for any other file.
-func MarkOf(beginning []byte) string {
-	if name, value := rdb.FirstAux(beginning); name == markField {
-		return value
-	}
-	return ""
-}
+func MarkOf(beginning []byte) string { return rdb.Aux(beginning, markField) }
 
 // Write writes all keys and libraries. The file has the dialect later only if fields of hashes expire.
 func (c *Cut) Write(ctx context.Context, out Output, mark string, later rdb.Dialect) (Summary, error) {

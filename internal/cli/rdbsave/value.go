@@ -90,8 +90,10 @@ func (f *file) addValue(v *value) error {
 	case parts.Stream:
 		return f.addStream(v)
 	case parts.JSON:
+		f.HasJSON = true
 		f.Payload(v.key, jsondump.Append(nil, v.first.Texts[0]))
 	case parts.Bloom:
+		f.HasBloom = true
 		return f.addFilter(v)
 	default:
 		if kind := sketch.OfPart(t); kind.IsOwn() {

@@ -44,6 +44,8 @@ type Settings struct {
 	Users string
 	// Files names the files with the data of Redis.
 	Files Files
+	// SavePoints is empty if the node saves only when a client asks.
+	SavePoints []server.SavePoint
 	// Shown has further values for CONFIG GET.
 	Shown map[string]string
 
@@ -63,6 +65,8 @@ type Files struct {
 	RDB, AOF, AOFDir string
 	// LoadTruncated accepts an append-only file whose end is cut off.
 	LoadTruncated bool
+	// Ignore starts an existing node with its own data, whatever has happened to the files.
+	Ignore bool
 	// Valkey is set if the replaced server is known to be Valkey.
 	Valkey bool
 	// OfImage is set if one of the names comes from the settings of an image.
@@ -80,6 +84,7 @@ type loader struct {
 	socket     string // as it is given
 	userLines  []directive
 	supervised bool
+	hasPoints  bool     // there was a directive save
 	disabled   []string // commands that no user may send
 }
 
@@ -121,7 +126,7 @@ func Load(args []string, stdin string, environ []string) (*Settings, error) {
 	var errs []error
 	for i, d := range l.list {
 		err := checkForm(d)
-		if err == nil && (last[d.name] == i || d.name == "user" || d.name == "loadmodule") {
+		if err == nil && (last[d.name] == i || d.name == "user" || d.name == "loadmodule" || d.name == "save") {
 			err = l.apply(d)
 		}
 		if err != nil {
@@ -203,15 +208,19 @@ func (l *loader) complete(environ []string) (err error) {
 	}
 	// The node gets these after an import, which must evict nothing. And CONFIG SET could not remove a node's own password.
 	l.Node.Parameters, l.Node.Password = nil, ""
-	temporary, err := strconv.ParseBool(cmp.Or(variable(environ, config.TemporaryName), "false"))
-	if err != nil {
-		return fmt.Errorf("%s %q: want true or false", config.TemporaryName, variable(environ, config.TemporaryName))
+	autoSave := true
+	for _, v := range []struct {
+		name string
+		into *bool
+	}{{config.TemporaryName, &l.Temporary}, {config.SaveAndExitName, &l.SaveAndExit}, {config.AutoSaveName, &autoSave}, {config.IgnoreFilesName, &l.Files.Ignore}} {
+		if value := variable(environ, v.name); value != "" {
+			if *v.into, err = strconv.ParseBool(value); err != nil {
+				return fmt.Errorf("%s %q: want true or false", v.name, value)
+			}
+		}
 	}
-	l.Temporary = temporary && !l.hasDir
-	l.SaveAndExit, err = strconv.ParseBool(cmp.Or(variable(environ, config.SaveAndExitName), "false"))
-	if err != nil {
-		return fmt.Errorf("%s %q: want true or false", config.SaveAndExitName, variable(environ, config.SaveAndExitName))
-	}
+	l.Temporary = l.Temporary && !l.hasDir
+	l.completePoints(autoSave && !l.Temporary)
 	if l.SaveAndExit { // its user waits for the outcome
 		l.Daemonize, l.LogFile, l.Warnings, l.Ignored = false, "", nil, nil
 	}
@@ -277,10 +286,8 @@ var applied = map[string]func(l *loader, value string) error{
 		return choose(&l.supervised, v, map[string]bool{"no": false, "systemd": true, "auto": true})
 	},
 
-	"appendonly": func(l *loader, v string) error {
-		l.Ignored = append(l.Ignored, "appendonly") // it only chooses the files of an import and a save
-		return choose(&l.Files.AppendOnly, v, yesOrNo)
-	},
+	"save":           func(l *loader, v string) error { l.addPoints(v); return nil },
+	"appendonly":     func(l *loader, v string) error { return choose(&l.Files.AppendOnly, v, yesOrNo) },
 	"dbfilename":     func(l *loader, v string) error { return setFileName(&l.Files.RDB, v) },
 	"appendfilename": func(l *loader, v string) error { return setFileName(&l.Files.AOF, v) },
 	"appenddirname":  func(l *loader, v string) error { return setFileName(&l.Files.AOFDir, v) },

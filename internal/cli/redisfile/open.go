@@ -100,7 +100,7 @@ func Open(ctx context.Context, path string) (*Dump, error) { return open(ctx, pa
 func OpenTruncated(ctx context.Context, path string) (*Dump, error) { return open(ctx, path, true) }
 
 func open(ctx context.Context, path string, truncated bool) (*Dump, error) {
-	paths, err := parts(path)
+	paths, err := Parts(path)
 	if err != nil {
 		return nil, err
 	}
@@ -140,7 +140,7 @@ func open(ctx context.Context, path string, truncated bool) (*Dump, error) {
 
 // IsEmpty reports whether the files at a path are whole, and have no key, library, index or command. It reads only up to the first key.
 func IsEmpty(path string) bool {
-	paths, err := parts(path)
+	paths, err := Parts(path)
 	if err != nil {
 		return false
 	}
@@ -209,8 +209,8 @@ func (d *Dump) readFile(path string, first bool, v Visitor, execute func(command
 // maxManifest bounds the size of a manifest, which has a line for each part.
 const maxManifest = 1 << 20
 
-// parts returns the paths of the files that a path stands for, in their order.
-func parts(path string) ([]string, error) {
+// Parts returns the paths of the files that a path stands for, in their order.
+func Parts(path string) ([]string, error) {
 	if entries, err := os.ReadDir(path); err == nil {
 		var manifests []string
 		for _, e := range entries {

@@ -161,7 +161,7 @@ func FuzzReadRDB(f *testing.F) {
 			}
 			return nil
 		}
-		rdb.FirstAux(file)
+		rdb.Aux(file, "ctime")
 		d := newDump()
 		_, _ = d.readRDB(bytes.NewReader(file), Visitor{Key: check, Library: func(keycopy.Library) error { return nil }})
 	})

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/quorddb/quord/internal/cli/lineage"
 	"github.com/quorddb/quord/internal/cli/redisconf"
 	"github.com/quorddb/quord/internal/cli/tempdir"
 	"github.com/quorddb/quord/internal/node"
@@ -31,47 +32,65 @@ type Dir struct {
 	Path string
 	// RanBefore is false for a new node.
 	RanBefore bool
+	// Retired is "", or the new path of an earlier node whose place this one takes.
+	Retired string
 
 	redis   redisDir
 	lock    *os.File // the directory itself
 	source  string   // the file to import, or ""
 	listing string   // the files of Redis when source was chosen
+	ignored []string // the files that this start has been told to do without
+	lineage lineage.Record
+	writes  writeMark
+	rename  func(from, to string) error // for the files of Redis; tests let it fail
+}
+
+func newDir(path string, files redisconf.Files) *Dir {
+	below := filepath.Join(path, nodeDir)
+	return &Dir{Path: below, redis: redisDir{path, files}, writes: writeMark{dir: below}, rename: os.Rename}
 }
 
 // OpenDir makes a place for the node below the directory of Redis, and decides whether this start imports. The caller must close the
 // result.
 func OpenDir(path string, files redisconf.Files) (_ *Dir, err error) {
 	defer func() { err = WithOwner(err, path) }()
-	d := &Dir{Path: filepath.Join(path, nodeDir), redis: redisDir{path, files}}
 	if _, err := os.ReadDir(path); err != nil { // a mistyped path must not become an empty database
 		return nil, fmt.Errorf("dir: %w", err)
 	}
 	if node.Exists(path) {
 		return nil, fmt.Errorf("%s is the directory of a node: start it with `quord serve`, or give another --dir", path)
 	}
-	if err := os.MkdirAll(d.Path, 0o700); err != nil {
+	d := newDir(path, files)
+	if err := d.awaitLock(); err != nil {
 		return nil, err
 	}
-	d.lock, err = os.Open(d.Path)
-	if err != nil {
-		return nil, err
-	}
-	err = d.awaitLock()
-	if err == nil {
-		err = d.planImport()
-	}
+	err = d.planImport()
 	if err == nil {
 		d.RanBefore = node.Exists(d.Path)
 		d.removeDrafts()
-		err = errors.Join(d.claim(), d.checkNotLeft())
+		err = d.claim()
+	}
+	retired := false
+	if err == nil && d.RanBefore {
+		retired, err = d.review()
+	} else if err == nil {
+		err = d.beginLineage()
 	}
 	if err == nil {
 		err = syncPath(path)
 	}
-	if err != nil {
-		return nil, errors.Join(err, d.Close())
+	if err == nil && !retired {
+		return d, nil
 	}
-	return d, nil
+	if err := errors.Join(err, d.Close()); err != nil {
+		return nil, err
+	}
+	next, err := OpenDir(path, files)
+	if err != nil {
+		return nil, fmt.Errorf("%w\nthe earlier node is now in %s", err, d.Retired)
+	}
+	next.Retired = d.Retired
+	return next, nil
 }
 
 // UseTemporaryDir puts a new directory into the settings, and returns the function that removes it.
@@ -87,10 +106,25 @@ func UseTemporaryDir(s *redisconf.Settings) (remove func() error, err error) {
 // Close lets other processes use the directory.
 func (d *Dir) Close() error { return d.lock.Close() }
 
-func (d *Dir) awaitLock() error {
+// awaitLock makes the directory, and locks it.
+func (d *Dir) awaitLock() (err error) {
 	for end := time.Now().Add(lockWithin); time.Now().Before(end); time.Sleep(lockEvery) {
-		err := syscall.Flock(int(d.lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
-		if !errors.Is(err, syscall.EWOULDBLOCK) {
+		if err := os.MkdirAll(d.Path, 0o700); err != nil {
+			return err
+		}
+		d.lock, err = os.Open(d.Path)
+		if err != nil {
+			return err
+		}
+		err = syscall.Flock(int(d.lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
+		// The holder of the lock may have renamed the directory. After an error, the two are not the same.
+		locked, _ := d.lock.Stat()
+		named, _ := os.Stat(d.Path)
+		if err == nil && os.SameFile(locked, named) {
+			return nil
+		}
+		d.lock.Close()
+		if err != nil && !errors.Is(err, syscall.EWOULDBLOCK) {
 			return os.NewSyscallError("lock "+d.Path, err)
 		}
 	}
@@ -127,13 +161,9 @@ func (d *Dir) claim() error {
 		text := fmt.Appendf(nil, namesLine, now.RDB, now.AppendOnly, now.AOFDir, now.AOF)
 		return errors.Join(os.WriteFile(path, text, 0o600), syncPath(path), d.lock.Sync())
 	}
-	text, err := os.ReadFile(path)
+	then, err := readNames(d.Path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
-	}
-	var then redisconf.Files
-	if err == nil {
-		_, err = fmt.Sscanf(string(text), namesLine, &then.RDB, &then.AppendOnly, &then.AOFDir, &then.AOF)
 	}
 	first, second := then.RDB, now.RDB
 	if first == second && then.AppendOnly && now.AppendOnly {
@@ -152,6 +182,15 @@ func (d *Dir) claim() error {
 
 const namesLine = "dbfilename %q appendonly %t appenddirname %q appendfilename %q\n"
 
+// readNames returns the names that claim has recorded for the node in dir.
+func readNames(dir string) (f redisconf.Files, _ error) {
+	text, err := os.ReadFile(filepath.Join(dir, namesFile))
+	if err == nil {
+		_, err = fmt.Sscanf(string(text), namesLine, &f.RDB, &f.AppendOnly, &f.AOFDir, &f.AOF)
+	}
+	return f, err
+}
+
 // deleteNode deletes everything but the record of the incomplete import.
 func (d *Dir) deleteNode() error {
 	entries, err := os.ReadDir(d.Path)
@@ -167,6 +206,10 @@ func (d *Dir) deleteNode() error {
 func (d *Dir) finishImport() error {
 	if d.redis.listing() != d.listing {
 		return fmt.Errorf("the files of Redis in %s have changed during the import: wait until Redis has stopped, and start again", d.redis.path)
+	}
+	d.lineage.Notice(d.look()) // the node now has its key
+	if err := d.storeLineage(); err != nil {
+		return err
 	}
 	if err := os.Rename(filepath.Join(d.Path, importingFile), filepath.Join(d.Path, importedFile)); err != nil {
 		return err
@@ -190,6 +233,7 @@ func DirForServe(path string, log *slog.Logger) (string, error) {
 	if files := (redisDir{path: path}).dataFiles(); len(files) > 0 && !node.Exists(path) {
 		log.Warn("the directory has data of Redis, which `quord serve` does not load: `quord import FILE` does", "files", files)
 	}
+	warnOfNewerData(path, log)
 	return path, resume(path)
 }
 

@@ -109,7 +109,7 @@ func TestChangedFilesAreNoticed(t *testing.T) {
 
 		_ = os.Remove("other.rdb") // only one case has it
 		writeFiles(t, "notes.txt notes.txt snapshot")
-		if err := errors.Join(d.planImport(), d.finishImport()); err != nil {
+		if err := errors.Join(d.planImport(), d.beginLineage(), d.finishImport()); err != nil {
 			t.Fatalf("%s: the next import ends with %v", change, err)
 		}
 		warns := func() bool {

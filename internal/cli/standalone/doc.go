@@ -1,6 +1,8 @@
 // Package standalone does the work around a node that runs in the place of redis-server: it imports and saves the data of Redis,
 // applies the settings, and behaves towards scripts and service managers as Redis does.
 //
+// Package lineage decides what a start and a save do with the files of Redis.
+//
 // # The directory
 //
 // The node lies below the directory of Redis:
@@ -9,6 +11,9 @@
 //	NAME.before-quord          a file of Redis that a save has renamed
 //	quord-saving               the draft of a save
 //	quord-node/                the node
+//	quord-node.before-import/  a node without writes, whose place a new import has taken
+//	quord-node/lineage         the lineage.Record; releases before 0.7.0 have none
+//	quord-node/unwritten       the lineage.Mark
 //	quord-node/importing       the list of the files of Redis, while the import is incomplete
 //	quord-node/imported        the same file afterwards
 //	quord-node/file-names      the settings that have named the files of Redis at the first start, as one line (namesLine)
@@ -23,10 +28,11 @@
 //     file holds no write of a client, and the next start deletes it.
 //   - An import is complete only if the files of Redis still match the list at its end.
 //   - The node has bound its addresses before the import begins. So a Redis that still serves there stops the start.
+//   - The mark is withdrawn, durably, before a write of a client is executed. A node of `quord serve` withdraws it at its start.
 //   - A save replaces only a file whose mark is recorded. It records its own mark before the file gets its name.
 //   - Every start stores all users and all parameters that the settings can name. Nothing of earlier settings remains.
 //
 // # Concurrency
 //
-// A lock on quord-node keeps other processes out. Only Save and the timer of AskForTime run on other goroutines.
+// A lock on quord-node keeps other processes out. Only Save, the methods of the mark and the timer of AskForTime run on other goroutines.
 package standalone

@@ -2,14 +2,11 @@ package standalone
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -77,32 +74,9 @@ func (d *Dir) importData(ctx context.Context, login client.Login, log *slog.Logg
 	if omitted := p.OmittedIndexes(); len(omitted) > 0 { // the keys are whole, and libraries create a missing index themselves
 		log.Warn("searches in the omitted indexes fail until FT.CREATE defines them again", "count", len(omitted))
 	}
-	log.Info("imported the data of Redis; its files get no further writes, until a SAVE",
+	log.Info("imported the data of Redis; its files get further writes only from saves",
 		"keys", p.Copied(), "expired", p.Expired, "libraries", p.Libraries, "indexes", p.Indexes,
 		"took", time.Since(began).Round(time.Millisecond))
-	return nil
-}
-
-// checkNewFiles looks for files of Redis that have arrived or changed since the first start, which is how users of Redis restore a
-// backup. If they have data and the node has no keys, the start fails. Otherwise it warns.
-func (d *Dir) checkNewFiles(nodeIsEmpty func() bool, log *slog.Logger) error {
-	listing, err := os.ReadFile(filepath.Join(d.Path, importedFile))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	if err := d.redis.checkReadable(); err != nil && nodeIsEmpty() {
-		return err
-	}
-	files := slices.DeleteFunc(d.redis.changedSince(string(listing)), d.isOwn)
-	if len(files) == 0 {
-		return nil
-	}
-	if slices.ContainsFunc(files, d.redis.hasData) && nodeIsEmpty() {
-		return fmt.Errorf("the node has no keys, and data of Redis (%s) has arrived since its first start: delete %s to import the data, "+
-			"or move the data away", strings.Join(files, ", "), d.Path)
-	}
-	log.Warn("files of Redis have appeared or changed since the first start, and are not loaded: `quord import FILE` adds their keys",
-		"files", files)
 	return nil
 }
 

@@ -45,12 +45,16 @@ func WritePID(path string, log *slog.Logger) (remove func()) {
 	if path == "" {
 		return func() {}
 	}
-	if err := os.WriteFile(path, fmt.Appendln(nil, os.Getpid()), 0o644); err != nil {
+	own := fmt.Sprintln(os.Getpid())
+	if err := os.WriteFile(path, []byte(own), 0o644); err != nil {
 		log.Warn("the pidfile cannot be written", "error", err)
 		return func() {}
 	}
 	return func() {
-		if info, err := os.Lstat(path); err == nil && info.Mode().IsRegular() { // not /dev/null
+		if info, err := os.Lstat(path); err != nil || !info.Mode().IsRegular() { // such as /dev/null
+			return
+		}
+		if text, err := os.ReadFile(path); err == nil && string(text) == own { // the next server may have started already
 			_ = os.Remove(path) // the next start replaces a file that stays
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"log/slog"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -16,7 +17,9 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/quorddb/quord/internal/cli/lineage"
 	"github.com/quorddb/quord/internal/cli/rdbsave"
+	"github.com/quorddb/quord/internal/front/operator"
 )
 
 const (
@@ -28,33 +31,91 @@ const (
 	keptSuffix = ".before-quord"
 	// markFormat is that of the mark of a save: its Unix time, and a random text.
 	markFormat = "%d-%s"
+	// beginningBytes hold the auxiliary fields with which an RDB file begins.
+	beginningBytes = 1 << 10
 )
 
-// publish gives the draft of a save its names. Redis with appendonly ignores the RDB file, so the save also becomes the base of an
-// append-only file.
-func (d *Dir) publish(mark string, log *slog.Logger) error {
-	r, files := d.redis, d.redis.loadable()
-	if !r.AppendOnly && d.hasNewAOF(files) {
-		log.Warn("append-only files have changed since the first start; they may belong to another server, and stay as they are")
-		files = slices.DeleteFunc(files, func(name string) bool { return name != r.RDB })
+// plan is what a save does to the files of Redis.
+type plan struct {
+	lineage.Save
+	appendOnly bool // it also writes the append-only file
+	leavesAOF  bool // another program has written that
+}
+
+// planSave returns the plan for a save of the present files, or the reason against one. Redis with appendonly ignores the RDB file, so the
+// save also becomes the base of an append-only file.
+func (d *Dir) planSave(job operator.Job) (p plan, _ error) {
+	r, v, files := d.redis, d.look(), d.redis.loadable()
+	d.lineage.Notice(v)
+	aof := slices.DeleteFunc(slices.Clone(files), func(name string) bool { return name == r.RDB })
+	foreign := d.lineage.Beyond(v, lineage.Foreign)
+	p.leavesAOF = !r.AppendOnly && slices.ContainsFunc(aof, func(name string) bool { return slices.Contains(foreign, name) })
+	p.appendOnly = !p.leavesAOF && (r.AppendOnly || job.Rewrite || len(aof) > 0)
+	if p.leavesAOF && job.Rewrite {
+		return p, errors.New("append-only files have changed since the first start, and may belong to another server: move them away")
 	}
-	drafts := map[string]string{r.RDB: draftFile}
-	if r.AppendOnly || slices.ContainsFunc(files, func(name string) bool { return name != r.RDB }) {
-		drafts[r.base()], drafts[r.manifest()] = filepath.Join(r.AOFDir, draftFile), filepath.Join(r.AOFDir, manifestDraft)
-		if err := d.draftAOF(drafts[r.base()], drafts[r.manifest()]); err != nil {
-			return err
+	p.Save = d.lineage.Plan(v, slices.DeleteFunc(files, func(name string) bool {
+		return p.leavesAOF && name != r.RDB || name == r.manifest() && d.isOwn(name)
+	}))
+	if slices.Contains(p.Keep, r.manifest()) && d.isOwn(r.base()) && !slices.Contains(p.Keep, r.base()) { // the increments of Redis need it
+		p.Keep = append(p.Keep, r.base())
+	}
+	if !job.Unasked {
+		return p, nil
+	}
+	const advice = "SAVE renames the files of Redis, and writes new ones"
+	if len(p.Changed) > 0 {
+		return p, fmt.Errorf("another program has written %s: %s", strings.Join(p.Changed, ", "), advice)
+	}
+	for _, name := range aof {
+		if d.isOwn(name) {
+			continue
+		}
+		if err := checkClosed(r.at(name)); err != nil {
+			return p, fmt.Errorf("%w: if it has stopped, %s", err, advice)
 		}
 	}
-	foreign := slices.DeleteFunc(slices.Clone(files), d.isOwn)
-	if slices.Contains(foreign, r.manifest()) && d.isOwn(r.base()) { // Redis has continued this base, and its increments need it
-		foreign = append(foreign, r.base())
+	return p, nil
+}
+
+// publish gives the draft of a save its names.
+func (d *Dir) publish(w draftWriter, mark string, job operator.Job, log *slog.Logger) error {
+	r, drafts := d.redis, map[string]string{d.redis.RDB: draftFile}
+	p, err := d.planSave(job)
+	if err == nil && p.appendOnly {
+		drafts[r.base()], drafts[r.manifest()] = filepath.Join(r.AOFDir, draftFile), filepath.Join(r.AOFDir, manifestDraft)
+		err = w.draftAOF(drafts[r.base()], drafts[r.manifest()])
 	}
-	if err := d.record(savedFile, strings.Join([]string{mark, d.ownMark(r.RDB), d.ownMark(r.base())}, "\n")); err != nil {
+	if err == nil {
+		err = d.record(savedFile, strings.Join([]string{mark, d.ownMark(r.RDB), d.ownMark(r.base())}, "\n"))
+	}
+	if err != nil {
 		return err
 	}
-	suffix, now := r.freeSuffix(foreign), time.Now()
-	for _, name := range foreign {
-		if err := os.Rename(r.at(name), r.at(name+suffix)); err != nil {
+	return d.writes.suspend(func() error {
+		latest, err := d.planSave(job) // the steps above take time
+		switch {
+		case err != nil:
+			return err
+		case latest.appendOnly != p.appendOnly:
+			return errors.New("append-only files have changed during the save")
+		case latest.leavesAOF:
+			log.Warn("append-only files have changed since the first start; they may belong to another server, and stay as they are")
+		}
+		if err := d.replace(latest.Keep, drafts, log); err != nil {
+			return err
+		}
+		d.lineage.Wrote(d.look(), slices.Collect(maps.Keys(drafts)))
+		return errors.Join(d.record(savedFile, mark), d.storeLineage())
+	})
+}
+
+// replace renames the files to keep, and then the drafts, which are listed by their final names.
+func (d *Dir) replace(keep []string, drafts map[string]string, log *slog.Logger) error {
+	r := d.redis
+	suffix, now := r.freeSuffix(keptSuffix, keep), time.Now()
+	for _, name := range keep {
+		if err := d.rename(r.at(name), r.at(name+suffix)); err != nil {
 			return err
 		}
 		log.Warn("a file of Redis is renamed and kept; delete it when you no longer need it", "file", r.at(name+suffix))
@@ -64,24 +125,16 @@ func (d *Dir) publish(mark string, log *slog.Logger) error {
 			continue
 		}
 		_ = os.Chtimes(r.at(drafts[name]), now, now) // otherwise an import may call the RDB file older, and ask which one to take
-		if err := errors.Join(os.Rename(r.at(drafts[name]), r.at(name)), syncPath(filepath.Dir(r.at(name)))); err != nil {
+		if err := errors.Join(d.rename(r.at(drafts[name]), r.at(name)), syncPath(filepath.Dir(r.at(name)))); err != nil {
 			return err
 		}
 	}
-	return d.record(savedFile, mark)
-}
-
-// hasNewAOF reports whether another program has written one of the append-only files among files since the import.
-func (d *Dir) hasNewAOF(files []string) bool {
-	listing, _ := os.ReadFile(filepath.Join(d.Path, importedFile)) // without it, all files are new
-	return slices.ContainsFunc(d.redis.changedSince(string(listing)), func(name string) bool {
-		return name != d.redis.RDB && slices.Contains(files, name) && !d.isOwn(name)
-	})
+	return nil
 }
 
 // draftAOF makes the drafts of an append-only file. The base is a copy: with a hard link, `cp old.rdb dump.rdb` would overwrite it.
-func (d *Dir) draftAOF(base, manifest string) error {
-	r := d.redis
+func (w draftWriter) draftAOF(base, manifest string) error {
+	r := w.redis
 	switch err := os.Mkdir(r.at(r.AOFDir), 0o755); {
 	case err == nil:
 		user, group := r.owner()
@@ -94,14 +147,14 @@ func (d *Dir) draftAOF(base, manifest string) error {
 		return err
 	}
 	defer in.Close()
-	err = d.writeDraft(base, func(out *draft) error {
+	err = w.write(base, func(out *draft) error {
 		_, err := io.Copy(out, in)
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	return d.writeDraft(manifest, func(out *draft) error {
+	return w.write(manifest, func(out *draft) error {
 		_, err := io.WriteString(out, r.ownManifest())
 		return err
 	})
@@ -136,11 +189,7 @@ func (d *Dir) isOwn(name string) bool {
 }
 
 // SavedAt returns the Unix time of the latest save, or 0 if its file is not there.
-func (d *Dir) SavedAt() int64 {
-	seconds, _, _ := strings.Cut(d.ownMark(d.redis.RDB), "-")
-	at, _ := strconv.ParseInt(seconds, 10, 64) // without a mark, it is 0
-	return at
-}
+func (d *Dir) SavedAt() int64 { return timeOf(d.ownMark(d.redis.RDB)) }
 
 // checkNotLeft refuses a node whose data Redis has taken over and changed.
 func (d *Dir) checkNotLeft() error {
@@ -207,15 +256,15 @@ func (r redisDir) loadable() []string {
 	})
 }
 
-// freeSuffix returns a suffix with which none of the names is taken.
-func (r redisDir) freeSuffix(names []string) string {
-	suffix := keptSuffix
+// freeSuffix returns stem, with a number if one of the names is taken with that suffix.
+func (r redisDir) freeSuffix(stem string, names []string) string {
+	suffix := stem
 	taken := func(name string) bool {
 		found, _ := exists(r.at(name + suffix)) // the renaming fails for the same reason
 		return found
 	}
 	for n := 2; slices.ContainsFunc(names, taken); n++ {
-		suffix = fmt.Sprint(keptSuffix, "-", n)
+		suffix = fmt.Sprint(stem, "-", n)
 	}
 	return suffix
 }
@@ -227,7 +276,7 @@ func (r redisDir) beginning(name string) []byte {
 		return nil
 	}
 	defer f.Close()
-	b, _ := io.ReadAll(io.LimitReader(f, 1<<10)) // after an error, the bytes so far are still its beginning
+	b, _ := io.ReadAll(io.LimitReader(f, beginningBytes)) // after an error, the bytes so far are still its beginning
 	return b
 }
 

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"net"
 	"os"
@@ -14,39 +15,40 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/quorddb/quord/internal/cli/rdbsave"
+	"github.com/quorddb/quord/internal/front/operator"
 	"github.com/quorddb/quord/internal/redis/rdb"
 	"github.com/quorddb/quord/internal/storage/store"
 )
 
 // Save writes one moment of the node into the files that Redis loads, and returns its time. After an error, each of these files is still
 // whole. Only one call may run at a time.
-func (d *Dir) Save(ctx context.Context, connect func() net.Conn, log *slog.Logger) (time.Time, error) {
+func (d *Dir) Save(ctx context.Context, connect func() net.Conn, job operator.Job, log *slog.Logger) (_ time.Time, err error) {
+	defer func() {
+		if err != nil {
+			err = fmt.Errorf("save %s: %w", d.redis.RDB, err)
+		}
+	}()
+	if _, err := d.planSave(job); err != nil { // before all the work
+		return time.Time{}, err
+	}
 	cut, err := rdbsave.Open(ctx, connect)
 	if err != nil {
-		return time.Time{}, fmt.Errorf("save %s: %w", d.redis.RDB, err)
+		return time.Time{}, err
 	}
 	defer cut.Close()
-	defer d.removeDrafts()
-	dialect, loads := rdb.OfRedis, "Redis 7.4 and later"
+	dialect := rdb.OfRedis
 	if d.redis.isOfValkey() {
-		dialect, loads = rdb.OfValkey, "Valkey 9 and later"
+		dialect = rdb.OfValkey
 	}
 	var file rdbsave.Summary
-	mark := fmt.Sprintf(markFormat, cut.At.Unix(), rand.Text())
-	err = d.writeDraft(draftFile, func(out *draft) (err error) {
+	err = d.store(ctx, cut.At, job, log, func(out rdbsave.Output, mark string) (err error) {
 		file, err = cut.Write(ctx, out, mark, dialect)
 		return err
 	})
-	if err == nil {
-		err = d.publish(mark, log)
-	}
 	if err != nil {
-		return time.Time{}, fmt.Errorf("save %s: %w", d.redis.RDB, err)
+		return time.Time{}, err
 	}
-	if file.Dialect == rdb.Common {
-		loads = "Redis 7 and later, and Valkey"
-	}
-	log.Info("DB saved on disk", "file", d.redis.at(d.redis.RDB), "keys", file.Keys, "for", loads)
+	log.Info("DB saved on disk", "file", d.redis.at(d.redis.RDB), "keys", file.Keys, "for", file.Servers())
 	if file.LacksIndexes {
 		log.Warn("the RDB file has no search indexes: create them again after loading it")
 	}
@@ -56,12 +58,38 @@ func (d *Dir) Save(ctx context.Context, connect func() net.Conn, log *slog.Logge
 	return cut.At, nil
 }
 
+// store makes the files of Redis from an RDB file of some time, which fill writes with a mark.
+func (d *Dir) store(ctx context.Context, at time.Time, job operator.Job, log *slog.Logger, fill func(out rdbsave.Output, mark string) error) error {
+	defer d.removeDrafts()
+	w, mark := draftWriter{ctx: ctx, redis: d.redis}, fmt.Sprintf(markFormat, at.Unix(), rand.Text())
+	if job.Unasked {
+		w.spare = sizeOfTree(d.Path)
+	}
+	if err := w.write(draftFile, func(out *draft) error { return fill(out, mark) }); err != nil {
+		return err
+	}
+	return d.publish(w, mark, job, log)
+}
+
+// sizeOfTree returns the bytes of the files below a directory.
+func sizeOfTree(dir string) (bytes uint64) {
+	// The store deletes files meanwhile, so errors are usual.
+	_ = filepath.Walk(dir, func(_ string, info fs.FileInfo, err error) error {
+		if err == nil {
+			bytes += uint64(info.Size())
+		}
+		return nil
+	})
+	return bytes
+}
+
 // Leave is like Save for a node that gets no further writes, because Redis takes over. If Redis then changes the files, the node no
 // longer starts.
 func (d *Dir) Leave(ctx context.Context, connect func() net.Conn, log *slog.Logger) error {
-	if _, err := d.Save(ctx, connect, log); err != nil {
+	if _, err := d.Save(ctx, connect, operator.Job{}, log); err != nil {
 		return err
 	}
+	d.MarkSaved()
 	if old, _ := exists(d.redis.at(d.redis.AOF + keptSuffix)); old { // it is only for a warning
 		log.Warn("go back to Redis 7 or later: Redis 6 ignores the new files, and would start without keys")
 	}
@@ -71,20 +99,28 @@ func (d *Dir) Leave(ctx context.Context, connect func() net.Conn, log *slog.Logg
 // syncEvery is the number of bytes after which a draft is synced. A single sync at its end would hold up the node's journal.
 const syncEvery = 8 << 20
 
+// draftWriter makes the drafts of one save.
+type draftWriter struct {
+	ctx   context.Context // of the save
+	redis redisDir
+	spare uint64 // bytes that stay free on the disk, if that is more than the node's reserve
+}
+
 // draft is a file that has not got its name yet. It takes no space that the node needs.
 type draft struct {
+	draftWriter
 	file     *os.File
 	unsynced int
 }
 
-// writeDraft makes a durable file below the directory of Redis, which the user of Redis can read.
-func (d *Dir) writeDraft(name string, fill func(*draft) error) error {
-	f, err := os.OpenFile(d.redis.at(name), os.O_WRONLY|os.O_CREATE|os.O_EXCL|os.O_APPEND, 0o666)
+// write makes a durable file below the directory of Redis, which the user of Redis can read.
+func (w draftWriter) write(name string, fill func(*draft) error) error {
+	f, err := os.OpenFile(w.redis.at(name), os.O_WRONLY|os.O_CREATE|os.O_EXCL|os.O_APPEND, 0o666)
 	if err != nil {
 		return err
 	}
-	d.redis.handOver(f)
-	return errors.Join(fill(&draft{file: f}), f.Sync(), f.Close())
+	w.redis.handOver(f)
+	return errors.Join(fill(&draft{draftWriter: w, file: f}), f.Sync(), f.Close())
 }
 
 // removeDrafts removes the files of a save that has not finished.
@@ -97,10 +133,13 @@ func (d *Dir) removeDrafts() {
 func (w *draft) Reset() error { return w.file.Truncate(0) }
 
 func (w *draft) Write(b []byte) (int, error) {
+	if err := w.ctx.Err(); err != nil {
+		return 0, err
+	}
 	var disk unix.Statfs_t
 	if err := unix.Fstatfs(int(w.file.Fd()), &disk); err == nil && disk.Blocks > 0 { // otherwise the node has no reserve either
 		block := uint64(disk.Bsize)
-		if err := checkRoom(uint64(len(b)), disk.Bavail*block, disk.Blocks*block); err != nil {
+		if err := checkRoom(uint64(len(b)), w.spare, disk.Bavail*block, disk.Blocks*block); err != nil {
 			return 0, err
 		}
 	}
@@ -112,11 +151,14 @@ func (w *draft) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// checkRoom refuses bytes that would bring the disk near the floor, at which the node refuses writes.
-func checkRoom(bytes, free, total uint64) error {
+// checkRoom refuses bytes that would bring the disk near the floor, at which the node refuses writes, or would leave no more than spare.
+func checkRoom(bytes, spare, free, total uint64) error {
 	if reserve := store.MinFree(total) * 3 / 2; free < reserve+bytes {
 		return fmt.Errorf("the disk has no room for the file beside the %d MiB that stay free for the node: free some space, "+
 			"or write to another disk with `quord backup` or `quord export`", reserve>>20)
+	}
+	if free <= spare+bytes {
+		return fmt.Errorf("the file would leave less free space than %s takes: free some space", nodeDir)
 	}
 	return nil
 }

@@ -25,13 +25,23 @@ const (
 	ForSave Reason = iota
 	// ForBGSave is for a client that may poll LASTSAVE. So the save begins in a later second than the latest one.
 	ForBGSave
+	// ForRewrite is for BGREWRITEAOF.
+	ForRewrite
+	// Unasked is for a save point or a stop. Such a save gives way to all others, and its caller logs its failure.
+	Unasked
 	reasons
 )
+
+// Job describes one save.
+type Job struct {
+	// Rewrite is set if it serves a BGREWRITEAOF, and Unasked if it serves no client.
+	Rewrite, Unasked bool
+}
 
 // Saver makes the saves for SAVE and BGSAVE, one at a time. Each serves all requests that have arrived before it begins. The Saver knows
 // nothing of backups, because the binary gives it a function that makes one. Any goroutine may use it.
 type Saver struct {
-	take   func(context.Context) error
+	take   func(context.Context, Job) error
 	log    *slog.Logger
 	warned sync.Once
 	wake   chan struct{} // capacity 1: Run must look at waiting again
@@ -40,6 +50,7 @@ type Saver struct {
 	waiting, running [reasons]*Save // guarded by mu
 	interrupt        func()         // guarded by mu: ends the running save
 	told             int64          // guarded by mu: the latest result of LastSave, or -1
+	yields           int            // guarded by mu: the calls of Yield that are not resumed yet
 	stopped          bool           // guarded by mu
 }
 
@@ -51,7 +62,7 @@ type Save struct {
 }
 
 // NewSaver returns a Saver that makes each save with take. If take is nil, it saves nothing.
-func NewSaver(take func(context.Context) error, log *slog.Logger) *Saver {
+func NewSaver(take func(context.Context, Job) error, log *slog.Logger) *Saver {
 	return &Saver{take: take, log: log, wake: make(chan struct{}, 1), interrupt: func() {}, told: -1}
 }
 
@@ -82,9 +93,39 @@ func (s *Saver) Begin(why Reason, latest func() int64) (*Save, error) {
 			s.told = last
 		}
 	}
+	if why != Unasked && s.job().Unasked {
+		s.interrupt()
+	}
 	s.waiting[why] = j
 	s.notify()
 	return j, nil
+}
+
+// job describes the running save. The caller holds mu.
+func (s *Saver) job() Job {
+	unasked := s.running[Unasked]
+	return Job{Rewrite: s.running[ForRewrite] != nil, Unasked: unasked != nil && s.running == [reasons]*Save{Unasked: unasked}}
+}
+
+// Yield ends an unasked save, and holds back further ones until resume is called. A cluster has one cut at a time, and a backup must not
+// fail because of such a save. Yield waits at most until ctx ends.
+func (s *Saver) Yield(ctx context.Context) (resume func()) {
+	s.mu.Lock()
+	s.yields++
+	unasked := s.job().Unasked
+	if unasked {
+		s.interrupt()
+	}
+	s.mu.Unlock()
+	if unasked {
+		s.awaitRunning(ctx)
+	}
+	return func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.yields--
+		s.notify()
+	}
 }
 
 func (s *Saver) notify() {
@@ -137,18 +178,25 @@ func (s *Saver) Running(among ...Reason) (time.Duration, bool) {
 	return 0, false
 }
 
-// Cancel interrupts the running save, and fails those that wait.
-func (s *Saver) Cancel() {
+// Cancel fails the waiting saves with some reasons, and interrupts the running one if it has one of them.
+func (s *Saver) Cancel(among ...Reason) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.interrupt()
-	finish(&s.waiting, context.Canceled)
+	for _, why := range among {
+		if s.running[why] != nil {
+			s.interrupt()
+		}
+		finish(s.waiting[why:why+1], context.Canceled)
+	}
 }
 
-func finish(saves *[reasons]*Save, err error) {
-	for why, j := range saves {
+// CancelAll is Cancel for all reasons.
+func (s *Saver) CancelAll() { s.Cancel(ForSave, ForBGSave, ForRewrite, Unasked) }
+
+func finish(saves []*Save, err error) {
+	for i, j := range saves {
 		if j != nil {
-			j.err, saves[why] = err, nil
+			j.err, saves[i] = err, nil
 			close(j.done)
 		}
 	}
@@ -159,7 +207,7 @@ func (s *Saver) Stop(ctx context.Context) {
 	s.mu.Lock()
 	s.stopped = true
 	s.mu.Unlock()
-	s.Cancel()
+	s.CancelAll()
 	s.awaitRunning(ctx)
 }
 
@@ -178,7 +226,7 @@ func (s *Saver) awaitRunning(ctx context.Context) {
 // Run makes the saves until ctx ends.
 func (s *Saver) Run(ctx context.Context) {
 	for ctx.Err() == nil {
-		saving, later := s.next(ctx)
+		saving, job, later := s.next(ctx)
 		if saving == nil {
 			select {
 			case <-ctx.Done():
@@ -187,8 +235,11 @@ func (s *Saver) Run(ctx context.Context) {
 			}
 			continue
 		}
-		err := s.take(saving)
-		if err != nil {
+		err := s.take(saving, job)
+		if err != nil && job.Unasked && saving.Err() != nil {
+			err = context.Canceled // whatever the interruption has caused
+		}
+		if err != nil && !job.Unasked {
 			s.log.Error("the backup for SAVE or BGSAVE has failed", "error", err)
 		}
 		s.mu.Lock()
@@ -196,19 +247,19 @@ func (s *Saver) Run(ctx context.Context) {
 		if s.running[ForBGSave] != nil {
 			s.told = -1 // its script must see the change, also if the next BGSAVE comes first
 		}
-		finish(&s.running, err)
+		finish(s.running[:], err)
 		s.mu.Unlock()
 	}
 }
 
 // next moves the requests that are due to running, and returns the context of their save. If there are none, the context is nil, and
 // later tells when one becomes due.
-func (s *Saver) next(ctx context.Context) (saving context.Context, later <-chan time.Time) {
+func (s *Saver) next(ctx context.Context) (saving context.Context, job Job, later <-chan time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for why, j := range s.waiting {
 		switch {
-		case j == nil:
+		case j == nil, Reason(why) == Unasked && s.yields > 0:
 		case time.Now().Before(j.notBefore):
 			later = time.After(time.Until(j.notBefore))
 		default:
@@ -218,5 +269,5 @@ func (s *Saver) next(ctx context.Context) (saving context.Context, later <-chan 
 	if s.running != [reasons]*Save{} {
 		saving, s.interrupt = context.WithCancel(ctx)
 	}
-	return saving, later
+	return saving, s.job(), later
 }

@@ -24,7 +24,7 @@ type testSaver struct {
 
 func newTestSaver(t *testing.T) *testSaver {
 	s := &testSaver{t: t}
-	s.Saver = NewSaver(func(ctx context.Context) error {
+	s.Saver = NewSaver(func(ctx context.Context, _ Job) error {
 		began := time.Now()
 		select {
 		case <-time.After(saveTakes):
@@ -109,6 +109,29 @@ func TestLastSaveWaitsForBGSave(t *testing.T) {
 		}
 		if s.began.Load() < asked {
 			t.Error("LASTSAVE reports a save that began before BGSAVE")
+		}
+	})
+}
+
+// No client waits for a save that nobody has asked for, fails because of it, or sees it as its own.
+func TestAnUnaskedSaveGivesWay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newTestSaver(t)
+		for _, why := range []Reason{ForBGSave, ForSave, ForRewrite} {
+			unasked, start := s.begin(Unasked), time.Now()
+			if err := s.begin(why).Wait(t.Context()); err != nil || time.Since(start) != saveTakes || !errors.Is(unasked.err, context.Canceled) {
+				t.Errorf("reason %d: %v after %s, and the unasked save has %v", why, err, time.Since(start), unasked.err)
+			}
+		}
+		interrupted := s.begin(Unasked)
+		resume := s.Yield(t.Context())
+		held := s.begin(Unasked)
+		time.Sleep(time.Minute)
+		if !errors.Is(interrupted.err, context.Canceled) || s.saves.Load() != 3 {
+			t.Errorf("beside a backup: %v, and %d saves", interrupted.err, s.saves.Load())
+		}
+		if resume(); held.Wait(t.Context()) != nil {
+			t.Errorf("after the backup: %v", held.err)
 		}
 	})
 }

@@ -12,25 +12,43 @@ import (
 // Dump is the RDB file that SAVE and BGSAVE write under `quord redis-server`, with its state for LASTSAVE and INFO. Any goroutine may use
 // it, and its lock is a leaf.
 type Dump struct {
-	write WriteDump
-	srv   *Server // see Attach
+	cfg DumpConfig
+	srv *Server // see Attach
+
+	stopTurn chan struct{} // capacity 1: holds a value during Stop
+	stopped  bool          // guarded by stopTurn
 
 	mu      sync.Mutex
-	last    lastSave // guarded by mu
-	pending bool     // guarded by mu: a save is under way or has failed, so a backup must not change LASTSAVE
+	last    lastSave  // guarded by mu
+	pending bool      // guarded by mu: a save is under way or has failed, so a backup must not change LASTSAVE
+	rewrite lastSave  // guarded by mu: the latest BGREWRITEAOF
+	ended   time.Time // guarded by mu: the end of the latest attempt, or the start
 	// earlier counts the writes that the statistics lack, and saved all writes before the latest save. Both are guarded by mu.
 	earlier, saved uint64
-	stopped        bool // guarded by mu: set by SHUTDOWN SAVE
 }
 
-// WriteDump writes the file, and returns the time of its content. connect returns a connection that has all rights.
-type WriteDump func(ctx context.Context, connect func() net.Conn) (time.Time, error)
+// DumpConfig describes the files of a Dump.
+type DumpConfig struct {
+	// Write writes the files, and returns the time of their content. connect returns a connection that has all rights.
+	Write func(ctx context.Context, connect func() net.Conn, job operator.Job) (time.Time, error)
+	// Unsaved is false if the files are known to have all writes.
+	Unsaved func() bool
+	// Points are the save points. Without any, the node saves only when a client asks.
+	Points []SavePoint
+	// SavedAt is the Unix time of the present file, or 0.
+	SavedAt int64
+	// RanBefore is false for a new node. Otherwise the file may lack writes, and these count as one.
+	RanBefore bool
+}
 
-// NewDump returns the state at a start. savedAt is the Unix time of the present file, or 0. If the node has run before, the file may lack
-// writes, and these count as one.
-func NewDump(write WriteDump, savedAt int64, ranBefore bool) *Dump {
-	d := &Dump{write: write, last: lastSave{at: savedAt, seconds: -1, status: "ok"}}
-	if ranBefore {
+// noSave is the state before the first save.
+var noSave = lastSave{seconds: -1, status: "ok"}
+
+// NewDump returns the state at a start.
+func NewDump(cfg DumpConfig) *Dump {
+	d := &Dump{cfg: cfg, stopTurn: make(chan struct{}, 1), last: noSave, rewrite: noSave, ended: time.Now()}
+	d.last.at = cfg.SavedAt
+	if cfg.RanBefore {
 		d.earlier = 1
 	}
 	return d
@@ -47,25 +65,42 @@ func (s *Server) dump() *Dump {
 // Attach names the server. It must be called before the first client is accepted.
 func (d *Dump) Attach(s *Server) { d.srv = s }
 
-// Save writes the file. It is the work of Config.Saver.
-func (d *Dump) Save(ctx context.Context) error {
+// Save writes the file. It is the work of Config.Saver. An unasked save shows in LASTSAVE and INFO only if it succeeds.
+func (d *Dump) Save(ctx context.Context, job operator.Job) error {
 	s := d.srv
 	began, shown := time.Now(), s.lastSave()
 	d.mu.Lock()
-	d.last, d.pending = shown, true
+	if !job.Unasked {
+		d.last, d.pending = shown, true
+	}
 	writes := d.earlier + s.countWrites()
 	d.mu.Unlock()
 
-	at, err := d.write(ctx, s.ConnectSetup)
+	at, err := d.cfg.Write(ctx, s.ConnectSetup, job)
 
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if err != nil {
+	d.ended = time.Now()
+	switch {
+	case err == nil:
+		d.last, d.pending, d.saved = lastSave{at: at.Unix(), seconds: int64(time.Since(began).Seconds()), status: "ok"}, false, writes
+	case !job.Unasked:
 		d.last.status = "err"
-		return err
 	}
-	d.last, d.pending, d.saved = lastSave{at: at.Unix(), seconds: int64(time.Since(began).Seconds()), status: "ok"}, false, writes
-	return nil
+	if job.Rewrite {
+		d.rewrite = d.last
+	}
+	return err
+}
+
+// lastRewrite returns the outcome of the latest BGREWRITEAOF. d may be nil.
+func (d *Dump) lastRewrite() lastSave {
+	if d == nil {
+		return noSave
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.rewrite
 }
 
 // lastSave returns the later one of the latest save and the latest backup.
@@ -105,29 +140,12 @@ func (d *Dump) keepWrites(reset func()) {
 	reset()
 }
 
-// saveForShutdown interrupts a save that is under way, and waits for a new one.
-func (d *Dump) saveForShutdown() error {
-	s := d.srv
-	s.cfg.Saver.Cancel()
-	save, err := s.cfg.Saver.Begin(operator.ForSave, s.savedAt)
-	if err == nil {
-		err = save.Wait(s.stopping)
-	}
-	if err == nil {
-		d.mu.Lock()
-		d.stopped = true
-		d.mu.Unlock()
-	}
-	return err
-}
-
-// OwesSave reports whether clients have written during the save of a SHUTDOWN SAVE. Call it when the node has stopped. d may be nil.
-func (d *Dump) OwesSave() bool {
-	if d == nil {
+// HasAllWrites reports whether the latest save has succeeded, and no write has ended since it began. d may be nil.
+func (d *Dump) HasAllWrites() bool {
+	if d == nil || d.srv == nil {
 		return false
 	}
 	d.mu.Lock()
-	stopped := d.stopped
-	d.mu.Unlock()
-	return stopped && d.srv.lastSave().changes > 0
+	defer d.mu.Unlock()
+	return !d.pending && d.earlier+d.srv.countWrites() <= d.saved
 }

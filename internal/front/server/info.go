@@ -174,14 +174,19 @@ func (p *infoText) writePersistence() {
 	if took, running := p.srv.cfg.Saver.Running(operator.ForSave, operator.ForBGSave); running { // first, so that an ended backup is in lastSave
 		saving, savingFor = 1, int64(took.Seconds())
 	}
+	rewriting, rewritingFor := 0, int64(-1)
+	if took, running := p.srv.cfg.Saver.Running(operator.ForRewrite); running {
+		rewriting, rewritingFor = 1, int64(took.Seconds())
+	}
+	rewrite := p.srv.dump().lastRewrite()
 	status, savedAt, save := "ok", p.srv.cfg.Saver.LastSave(p.srv.savedAt), p.srv.lastSave()
 	if f.Fault != "" {
 		status = "err"
 	}
 	p.lines("loading", 0, "async_loading", 0, "rdb_changes_since_last_save", save.changes, "rdb_bgsave_in_progress", saving,
 		"rdb_last_save_time", savedAt, "rdb_last_bgsave_status", save.status, "rdb_last_bgsave_time_sec", save.seconds,
-		"rdb_current_bgsave_time_sec", savingFor, "aof_enabled", 1, "aof_rewrite_in_progress", 0, "aof_rewrite_scheduled", 0,
-		"aof_last_rewrite_time_sec", -1, "aof_current_rewrite_time_sec", -1, "aof_last_bgrewrite_status", "ok",
+		"rdb_current_bgsave_time_sec", savingFor, "aof_enabled", 1, "aof_rewrite_in_progress", rewriting, "aof_rewrite_scheduled", 0,
+		"aof_last_rewrite_time_sec", rewrite.seconds, "aof_current_rewrite_time_sec", rewritingFor, "aof_last_bgrewrite_status", rewrite.status,
 		"aof_last_write_status", status, "aof_current_size", f.StoreBytes)
 }
 

@@ -14,7 +14,7 @@ type lastSave struct {
 }
 
 func (p *parameters) lastSave() lastSave {
-	s := lastSave{seconds: -1, status: "ok"}
+	s := noSave
 	if b := p.backups.Latest; b != nil {
 		s.at, s.seconds = b.TimeMillis/1000, b.Millis/1000
 	}
@@ -50,7 +50,7 @@ func bgSave(c *session, args [][]byte, out []byte) []byte {
 		if _, running := c.srv.cfg.Saver.Running(operator.ForSave, operator.ForBGSave); !running {
 			return resp.AppendError(out, "ERR Background saving is currently not in progress or scheduled")
 		}
-		c.srv.cfg.Saver.Cancel()
+		c.srv.cfg.Saver.Cancel(operator.ForSave, operator.ForBGSave)
 		return resp.AppendSimple(out, "Background saving cancelled")
 	case len(args) > 2 || len(args) == 2 && !is(args[1], "schedule"):
 		return resp.AppendError(out, errSyntax)
@@ -59,4 +59,26 @@ func bgSave(c *session, args [][]byte, out []byte) []byte {
 		return resp.AppendError(out, "ERR "+err.Error())
 	}
 	return resp.AppendSimple(out, "Background saving started")
+}
+
+// bgRewriteAOF implements BGREWRITEAOF. Only a node in the place of redis-server has an append-only file that scripts copy afterwards.
+func bgRewriteAOF(c *session, _ [][]byte, out []byte) []byte {
+	switch s := c.srv; {
+	case s.cfg.Standalone == nil:
+	case s.dump() == nil:
+		return resp.AppendError(out, "ERR with QUORD_BACKUP_TO this node writes no append-only file: BGSAVE makes a backup")
+	default:
+		if _, err := s.cfg.Saver.Begin(operator.ForRewrite, s.savedAt); err != nil {
+			return resp.AppendError(out, "ERR "+err.Error())
+		}
+	}
+	return resp.AppendSimple(out, "Background append only file rewriting started")
+}
+
+// yieldToCut ends an unasked save if a client's command asks for the cut of a backup. Call resume after the command.
+func yieldToCut(c *session, args [][]byte) (resume func()) {
+	if c.srv.dump() == nil || c.addr == string(setupAddr) || len(args) < 2 || !is(args[0], "quord.backup") || !is(args[1], "cut") {
+		return func() {}
+	}
+	return c.srv.cfg.Saver.Yield(c.srv.stopping)
 }

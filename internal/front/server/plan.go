@@ -111,7 +111,7 @@ func (c *session) decide(b *batch, k *call, cmd resp.Command) {
 		}
 	}
 	k, ok := c.pass(b, k, spec, cmd.Args)
-	if !ok {
+	if !ok || c.srv.cfg.Standalone.refusesWrite(c, b, k) {
 		return
 	}
 	switch {

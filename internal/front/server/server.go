@@ -89,6 +89,7 @@ type Server struct {
 
 	mu              sync.Mutex
 	closing         bool                      // guarded by mu
+	admitted        chan struct{}             // guarded by mu: not nil while the clients are dismissed
 	standing        Standing                  // guarded by mu
 	listeners       map[net.Listener]struct{} // guarded by mu
 	sessions        map[int64]*session        // guarded by mu
@@ -226,6 +227,7 @@ func (s *Server) admit(conn net.Conn, at addressKind) {
 	conn = s.cfg.Loops.Next().Adopt(conn)
 	s.counted.accepted.Add(1)
 	s.mu.Lock()
+	s.awaitAdmission(conn)
 	if s.closing || at == failoverAddress && !s.standing.Serving {
 		s.mu.Unlock()
 		conn.Close()
@@ -268,12 +270,12 @@ func (s *Server) turnAway(conn net.Conn, problem string) {
 // connections. Clients have CloseTimeout to receive their replies. A waiting QUORD.LEAVE ends. If ctx ends first,
 // Close cuts the remaining connections and returns an error; sessions that wait for the Backend end when it answers.
 func (s *Server) Close(ctx context.Context) error {
-	s.stop()
 	s.mu.Lock()
 	s.closing = true
 	for l := range s.listeners {
 		l.Close()
 	}
+	s.stop() // only now, because the client of a SHUTDOWN may start another server at this port
 	for _, c := range s.sessions {
 		c.drain()
 	}

@@ -21,6 +21,8 @@ type Standalone struct {
 	Settings map[string]string
 	// Shutdown begins to stop the node. It must not wait.
 	Shutdown func()
+	// BeforeWrite, unless it is nil, is called before each command of a client that may write. An error refuses the command.
+	BeforeWrite func() error
 	// Dump is nil if SAVE and BGSAVE write no RDB file.
 	Dump *Dump
 }
@@ -35,6 +37,19 @@ func (s *Standalone) needsPassword(client net.Conn) bool {
 	}
 	from, isTCP := client.RemoteAddr().(*net.TCPAddr)
 	return isTCP && !from.IP.IsLoopback()
+}
+
+// refusesWrite calls BeforeWrite for the last command of the batch, and reports whether that has refused it. s may be nil.
+func (s *Standalone) refusesWrite(c *session, b *batch, k *call) bool {
+	if s == nil || s.BeforeWrite == nil || !k.entry.spec.IsWrite() || c.addr == string(setupAddr) {
+		return false
+	}
+	err := s.BeforeWrite()
+	if err != nil {
+		k.rejected = true
+		b.inline = resp.AppendError(b.inline, "ERR "+err.Error())
+	}
+	return err != nil
 }
 
 // refuseSaving replaces the commands that would promise that a change outlasts the next start.
@@ -52,17 +67,26 @@ func (s *Standalone) isShutdown(args [][]byte) bool {
 	return s != nil && strings.EqualFold(string(args[0]), "shutdown")
 }
 
-// shutdown executes SHUTDOWN, the last command of the batch. As in Redis, success has no reply. Only the option SAVE saves, because
-// every write is on disk.
+// shutdown executes SHUTDOWN, the last command of the batch. As in Redis, success has no reply.
 func (s *Standalone) shutdown(c *session, b *batch, args [][]byte) {
 	b.inline = b.inline[:b.mark]
 	k, problem := c.finishEarlier(b), checkShutdown(c, args[1:])
 	has := func(option string) bool {
 		return slices.ContainsFunc(args[1:], func(a []byte) bool { return is(a, option) })
 	}
-	if problem == "" && s.Dump != nil && has("save") {
+	if problem == "" {
+		mode := StopPlain
+		if has("save") {
+			mode = StopSaving
+		} else if has("nosave") {
+			mode = StopNotSaving
+		}
 		c.task.Leave()
-		if err := s.Dump.saveForShutdown(); err != nil && !has("force") {
+		c.shutsDown.Store(true)
+		defer c.shutsDown.Store(false)
+		if err := s.Dump.Stop(c.srv.stopping, mode); err != nil && has("force") {
+			_ = s.Dump.Stop(c.srv.stopping, StopNotSaving) // it fails only if the node stops already
+		} else if err != nil && mode == StopSaving {
 			problem = "ERR Errors trying to SHUTDOWN. Check logs."
 		}
 	}
@@ -72,7 +96,6 @@ func (s *Standalone) shutdown(c *session, b *batch, args [][]byte) {
 			log.Note(audit.Event{Kind: audit.Admin, User: c.rights.name(), Address: c.addr, Command: "shutdown", Outcome: "OK"})
 		}
 		s.Shutdown()
-		c.task.Leave()
 		<-c.srv.stopping.Done() // the client takes the end of its connection for that of the server
 		k.muted, problem = true, c.giveUp()
 	}

@@ -92,6 +92,7 @@ func syncRDB(c *session, args [][]byte, out []byte) []byte {
 	prepared := make(chan struct{})
 	go func() {
 		defer close(prepared)
+		defer c.srv.cfg.Saver.Yield(ctx)()
 		file, err = c.srv.cfg.RDB(ctx, c.srv.ConnectSetup, c.srv.cfg.MaxReplies)
 	}()
 	if client.await(prepared) != nil { // the next write fails for the same reason

@@ -83,7 +83,7 @@ var handlers = map[string]handler{
 	"asking": clusterOnly(acceptMode),
 
 	"role": replicationRole, "lastsave": (*session).lastSave, "save": save, "sync": syncRDB, "replconf": replConf,
-	"bgsave": bgSave, "bgrewriteaof": reply([]byte("+Background append only file rewriting started\r\n")),
+	"bgsave": bgSave, "bgrewriteaof": bgRewriteAOF,
 	"lolwut": (*session).lolwut, "module|list": moduleList,
 	"acl|whoami": whoAmI, "acl|cat": (*session).aclCat, "acl|genpass": (*session).aclGenPass,
 
@@ -105,7 +105,7 @@ var handlers = map[string]handler{
 
 // barriers are the commands of the Session that depend on earlier commands of the pipeline, or whose reply separates
 // messages to the client (see outbox).
-var barriers = map[string]bool{"info": true, "hello": true, "reset": true, "monitor": true, "quord.session": true, "quord.follow": true, "client|tracking": true, "client|list": true, "client|kill": true, "client|unblock": true, "acl|log": true, "auth": true, "bgsave": true, "sync": true}
+var barriers = map[string]bool{"info": true, "hello": true, "reset": true, "monitor": true, "quord.session": true, "quord.follow": true, "client|tracking": true, "client|list": true, "client|kill": true, "client|unblock": true, "acl|log": true, "auth": true, "bgsave": true, "bgrewriteaof": true, "sync": true}
 
 // waitForGroups are the commands of the Session that wait for tablets or for the system group. They are barriers, too.
 var waitForGroups = map[string]bool{"wait": true, "waitaof": true, "watch": true, "config|set": true, "acl|setuser": true, "acl|deluser": true, "save": true}
@@ -168,6 +168,7 @@ func newTable() (map[*eval.Spec]*entry, *entry, error) {
 
 func operate(c *session, args [][]byte, out []byte) []byte {
 	recheck := func() string { return c.rights.check(c.srv.table[command.Resolve(args)], args) }
+	defer yieldToCut(c, args)()
 	return c.srv.operator.Handle(c.fenced(), uint8(c.database.Load()), recheck, args, out)
 }
 

@@ -14,7 +14,11 @@ const (
 	TemporaryName   = "QUORD_TEMPORARY"
 	ProtectedName   = "QUORD_PROTECTED_MODE"
 	SaveAndExitName = "QUORD_SAVE_AND_EXIT"
+	AutoSaveName    = "QUORD_AUTO_SAVE"
+	IgnoreFilesName = "QUORD_IGNORE_REDIS_FILES"
 )
+
+var standaloneNames = []string{TemporaryName, ProtectedName, SaveAndExitName, AutoSaveName, IgnoreFilesName}
 
 // LoadStandalone is like Load for a node in the place of redis-server. values has the settings that follow from those of Redis, by the
 // names of their flags. The environment may add others, but no address: node.Standalone has those.

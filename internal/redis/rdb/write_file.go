@@ -49,17 +49,22 @@ func (f *FileWriter) Aux(name, value string) {
 	f.write(appendText(appendText(append(f.buffer, recordAux), []byte(name)), []byte(value)))
 }
 
-// FirstAux returns the auxiliary field with which a file begins. Both results are empty if these bytes of the file have none.
-func FirstAux(b []byte) (name, value string) {
-	if !IsFile(b) || len(b) == headerSize || b[headerSize] != recordAux {
-		return "", ""
+// Aux returns the value of one of the auxiliary fields with which a file begins, or "" if these bytes of the file lack it.
+func Aux(b []byte, wanted string) string {
+	if !IsFile(b) {
+		return ""
 	}
-	r := reader{b: b[headerSize+1:], left: len(b)}
-	name, value = string(r.name()), string(r.name())
-	if r.err != nil {
-		return "", ""
+	for r := (reader{b: b[headerSize:], left: 2 * len(b)}); len(r.b) > 0 && r.b[0] == recordAux; {
+		r.b = r.b[1:]
+		name, value := string(r.name()), string(r.name())
+		if r.err != nil {
+			break
+		}
+		if name == wanted {
+			return value
+		}
 	}
-	return name, value
+	return ""
 }
 
 // Library writes a library of functions.

@@ -3,7 +3,7 @@ package manual
 // differences says where a command behaves in another way than in Redis. For a command of Quord alone, it says where to read on.
 var differences = map[string]string{
 	"bgsave":            "With `--backup-to`, the node backs up the whole cluster, with the S3 variables of its own environment. Without it, replies like Redis, and does nothing, but [`quord redis-server`](redis-server.md#save-and-bgsave) writes dump.rdb.",
-	"bgrewriteaof":      "Replies like Redis.",
+	"bgrewriteaof":      "Replies like Redis, but [`quord redis-server`](redis-server.md#save-and-bgsave) writes the append-only file.",
 	"client|list":       "The clients of this node, then those of the other nodes that have a name, so that `getWorkers()` of BullMQ finds all workers. If a program asks each node and adds up, run `quord set clients own`.",
 	"client|tracking":   "REDIRECT finds only the clients of this node. Behind a load balancer, use RESP3 without it, or open both connections to the address of one node.",
 	"client|id":         "Unique in the cluster, and below 2⁵³.",

@@ -1,0 +1,184 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+
+	shorttest "github.com/quorddb/quord/internal/base/short"
+)
+
+const realRedis = "/usr/bin/redis-server"
+
+// withRealRedis runs a test with and without appendonly. args are those of both servers.
+func withRealRedis(t *testing.T, test func(f *fixture, args string)) {
+	shorttest.Skip(t, shorttest.Program)
+	if _, err := os.Stat(realRedis); err != nil {
+		t.Skip("needs " + realRedis)
+	}
+	t.Parallel()
+	for _, appendOnly := range []string{"no", "yes"} {
+		t.Run("appendonly "+appendOnly, func(t *testing.T) {
+			test(newFixture(t), " --bind 127.0.0.1 --port $PORT --appendonly "+appendOnly)
+		})
+	}
+}
+
+// serve starts a server, checks the reply to some commands, and stops it.
+func (f *fixture) serve(line, reply, commands string) {
+	f.Helper()
+	n := f.start(line)
+	f.want(reply, commands)
+	f.stop(n)
+}
+
+// A user may change the image back and forth without reading the manual, and loses no write in silence.
+func TestChangingServersBackAndForth(t *testing.T) {
+	withRealRedis(t, func(f *fixture, args string) {
+		redis, quord := realRedis+args, "redis-server"+args
+		f.serve(redis, "1", "INCR n")
+		f.serve(quord, "1", "GET n") // a trial
+		f.serve(redis, "2", "INCR n")
+		f.serve(quord, "3", "INCR n")
+		if f.read("quord-node.before-import/node.key") == "" {
+			f.Error("the node of the trial is not kept")
+		}
+		f.serve(redis, "4", "INCR n")
+		f.run(quord, 1, "delete quord-node to import the newer data, or start once with QUORD_IGNORE_REDIS_FILES=true")
+		f.env = []string{"QUORD_IGNORE_REDIS_FILES=true"}
+		f.serve(quord, "3", "GET n")
+		f.env = nil
+		f.serve(quord, "13", "INCRBY n 10")
+		f.serve(redis, "13", "GET n")
+	})
+}
+
+// `quord serve` takes writes without telling, so its node must never count as a trial.
+func TestANodeThatHasServedIsNoTrial(t *testing.T) {
+	withRealRedis(t, func(f *fixture, args string) {
+		f.serve(realRedis+args, "1", "INCR n")
+		f.serve("redis-server"+args, "1", "GET n")
+		f.serve(realRedis+args, "2", "INCR n")
+		f.stop(f.startUntil("real-quord serve --dir . --addr 127.0.0.1:0 --peer-addr 127.0.0.1:0", "quord: clients"))
+		if !strings.Contains(f.read(f.log), "are not loaded") {
+			f.Errorf("no warning:\n%s", f.read(f.log))
+		}
+		f.run("redis-server"+args, 1, "each may have writes that the other lacks")
+	})
+}
+
+// A dump that was put back is neither overlooked nor destroyed, although it has the content of the node's own.
+func TestADumpThatIsPutBack(t *testing.T) {
+	f := newFixture(t)
+	const line = redisServer + "--save"
+	f.serve(line, "OK", "SET k v; SAVE; FLUSHALL")
+	saved := f.read("dump.rdb")
+	f.must(os.CopyFS(filepath.Join(f.dir, "copy/quord-node"), os.DirFS(filepath.Join(f.dir, "quord-node"))))
+	f.write("copy/dump.rdb", saved)
+	f.serve(line, "0", "DBSIZE")
+	f.write("dump.rdb", saved)
+	f.run(line, 1, "no keys, and data of Redis (dump.rdb)")
+
+	f.serve(line+" --dir copy", "OK", "SET other v")
+	f.write("copy/dump.rdb", saved)
+	f.startUntil(line+" --dir copy", "are not loaded")
+	if f.want("OK", "SAVE"); f.read("copy/dump.rdb.before-quord") != saved {
+		t.Error("the dump is not kept")
+	}
+}
+
+// A cron job that copies dump.rdb gets the present data, and a backup does not fail because of these saves.
+func TestSavePoints(t *testing.T) {
+	f := newFixture(t)
+	n := f.start(redisServer + "--save 0 1")
+	for _, value := range []string{"first", "second"} {
+		f.want("OK", "SET k "+value)
+		f.await("a save", func() bool { return strings.Contains(f.read("dump.rdb"), value) })
+	}
+	f.write("dump.rdb", "of another server")
+	f.want("OK", "SET k third")
+	f.await("a warning", func() bool { return strings.Contains(f.read(f.log), "another program has written dump.rdb") })
+	f.wantInfo("rdb_last_bgsave_status:ok")
+	if f.stop(n); f.read("dump.rdb") != "of another server" || !strings.Contains(f.read(f.log), "QUORD_SAVE_AND_EXIT=true") {
+		t.Errorf("the stop has replaced the file, or does not name the way back:\n%s", f.read(f.log))
+	}
+}
+
+// A stop saves after a write, also one before a kill, unless the user has turned that off.
+func TestWhichStopsSave(t *testing.T) {
+	f := newFixture(t)
+	f.serve(redisServer, "<nil>", "GET k")
+	n := f.start(redisServer)
+	f.want("OK", "SET k value")
+	f.run("redis-cli -p $PORT shutdown nosave", 0, "")
+	f.must(n.Wait())
+	for _, variable := range []string{"QUORD_AUTO_SAVE=false", "QUORD_BACKUP_TO=backups"} {
+		f.env = []string{variable}
+		f.stop(f.start(redisServer + "--appendonly yes"))
+	}
+	f.env = nil
+	if f.stop(f.start(redisServer + "--save")); f.read("dump.rdb") != "" {
+		t.Fatal("a stop has saved")
+	}
+	n = f.start(redisServer)
+	f.run("redis-cli -p $PORT shutdown", 0, "")
+	saved := f.read("dump.rdb")
+	f.must(n.Wait())
+	if f.serve(redisServer, "value", "GET k"); !strings.Contains(saved, "value") || f.read("dump.rdb") != saved {
+		t.Errorf("the first stop has saved %q, and the second %q", saved, f.read("dump.rdb"))
+	}
+}
+
+// A trial beside an idle Redis must not rename the file to which that appends its next write.
+func TestAnOpenAppendOnlyFileStays(t *testing.T) {
+	f := newFixture(t)
+	const line = redisServer + "--appendonly yes"
+	f.write("appendonly.aof", appendOnlyFile("SET k old"))
+	redis, err := os.OpenFile(filepath.Join(f.dir, "appendonly.aof"), os.O_WRONLY|os.O_APPEND, 0)
+	f.must(err)
+	if f.serve(line, "OK", "SET k new"); f.read("appendonly.aof") == "" || !strings.Contains(f.read(f.log), "running Redis") {
+		t.Errorf("the file is renamed, or there is no warning:\n%s", f.read(f.log))
+	}
+	f.must(redis.Close())
+	if f.stop(f.start(line)); runtime.GOOS == "linux" && f.read("appendonly.aof.before-quord") == "" {
+		t.Errorf("the next stop has not saved:\n%s", f.read(f.log))
+	}
+}
+
+// A script that copies appendonlydir after BGREWRITEAOF gets the present data, or an error.
+func TestBGRewriteAOF(t *testing.T) {
+	f := newFixture(t)
+	n := f.start(redisServer)
+	db := f.client()
+	rewrite := func(status string) {
+		f.want("Background append only file rewriting started", "SET k value; BGREWRITEAOF")
+		f.await("the end", func() bool {
+			return strings.Contains(fmt.Sprint(f.do(db, "INFO persistence")), "aof_rewrite_in_progress:0")
+		})
+		f.wantInfo("aof_last_bgrewrite_status:" + status)
+	}
+	if rewrite("ok"); !strings.Contains(f.read("appendonlydir/appendonly.aof.1.base.rdb"), "value") {
+		t.Error("the append-only file lacks the key")
+	}
+	f.write("appendonly.aof", appendOnlyFile("SET k other"))
+	rewrite("err")
+	f.kill(n)
+	f.env = []string{"QUORD_BACKUP_TO=backups"}
+	f.serve(redisServer, "ERR with QUORD_BACKUP_TO", "BGREWRITEAOF")
+}
+
+// After the restore of a volume that was copied badly, the user learns that the dump in it still helps.
+func TestUnusableFilesNameTheDump(t *testing.T) {
+	f := newFixture(t)
+	f.serve(redisServer, "OK", "JSON.SET doc $ 1; SET k v")
+	if !strings.Contains(f.read(f.log), "the module valkey-json") {
+		t.Errorf("the log does not say which servers load the file:\n%s", f.read(f.log))
+	}
+	f.must(os.RemoveAll(filepath.Join(f.dir, "quord-node/store")))
+	f.run(redisServer, 1, "dump.rdb has data from 2")
+	f.must(os.Rename(filepath.Join(f.dir, "quord-node"), filepath.Join(f.dir, "broken")))
+	f.serve(redisServer, "v", "GET k")
+}

@@ -1,0 +1,120 @@
+package lineage
+
+import (
+	"maps"
+	"slices"
+)
+
+// Record is what a node knows of the files of Redis. The zero value is that of a node from before release 0.7.0.
+type Record struct {
+	// Whole is set if the record has existed since before the node's first start. Only then does the Mark count.
+	Whole bool `json:"whole"`
+	// Key is the node's key at the latest Notice.
+	Key File `json:"key"`
+	// Imported is the data that the first start has loaded, and Began the Unix time of that start.
+	Imported Data  `json:"imported"`
+	Began    int64 `json:"began"`
+	// Known has the files that the node has imported or written, or has been told to do without.
+	Known map[string]Known `json:"known"`
+}
+
+// Known is a file in a Record.
+type Known struct {
+	File
+	Standing Standing `json:"standing"`
+}
+
+// Standing tells how a file relates to the node. The numbers are stored.
+type Standing int
+
+// The standings, by rising distance.
+const (
+	// InPlace is a known file that nobody has touched.
+	InPlace Standing = iota
+	// Touched is a known file of which only the time of the status has changed. `cp -p` does that, but so does a backup by a hard link.
+	Touched
+	// PutBack is a known file that somebody has written again.
+	PutBack
+	// Foreign is a file with an unknown content.
+	Foreign
+)
+
+// New returns the record of a node that is about to import the data in v, if there is any. now is the Unix time.
+func New(v View, now int64) Record {
+	r := Record{Whole: true, Imported: v.Data, Began: now}
+	r.Accept(v)
+	return r
+}
+
+// Accept makes all files known and InPlace.
+func (r *Record) Accept(v View) {
+	r.Key, r.Known = v.Key, map[string]Known{}
+	for name, f := range v.Files {
+		r.Known[name] = Known{File: f}
+	}
+}
+
+// Start takes note of the files at a start. It returns the mark that holds, given the stored one.
+func (r *Record) Start(v View, stored Mark) Mark {
+	if r.Key.Digest != "" && r.Key.Digest != v.Key.Digest { // the files of another node were copied over this one
+		*r = Record{}
+	}
+	if !r.Whole || stored != Unwritten && stored != Saved {
+		r.notice(v, Touched, PutBack)
+		return Written
+	}
+	r.notice(v, InPlace, InPlace) // the node has the data of its files, so there is nothing to put back
+	return stored
+}
+
+// Notice takes note of the files while the node runs. It overlooks what a backup by a hard link does.
+func (r *Record) Notice(v View) { r.notice(v, InPlace, PutBack) }
+
+// notice gives known files the standing touched or rewritten, unless the same has happened to the whole volume.
+func (r *Record) notice(v View, touched, rewritten Standing) {
+	if r.Known == nil {
+		r.Known = map[string]Known{}
+	}
+	volume := r.Key
+	if volume.Digest == "" {
+		volume = v.Key
+	}
+	copied := volume.Inode != v.Key.Inode || volume.Changed != v.Key.Changed
+	for name, f := range v.Files {
+		k := r.Known[name]
+		switch {
+		case k.Digest != f.Digest && (f.Saved || f.Listed && !r.Whole):
+			k.Standing = InPlace
+		case k.Digest != f.Digest:
+			continue
+		case k.Modified != f.Modified && volume.Modified == v.Key.Modified, k.Inode != f.Inode && !copied:
+			k.Standing = max(k.Standing, rewritten)
+		case k.Changed != f.Changed && !copied:
+			k.Standing = max(k.Standing, touched)
+		}
+		r.Known[name] = Known{f, k.Standing}
+	}
+	r.Key = v.Key
+}
+
+// Wrote takes note of the files that a save has just written.
+func (r *Record) Wrote(v View, names []string) {
+	maps.DeleteFunc(r.Known, func(name string, _ Known) bool {
+		_, present := v.Files[name]
+		return !present || slices.Contains(names, name)
+	})
+	r.Notice(v)
+}
+
+// Beyond returns the sorted names of the files with at least some standing. The record must have taken note of v.
+func (r *Record) Beyond(v View, least Standing) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(v.Files)), func(name string) bool {
+		k := r.Known[name]
+		return k.Digest == v.Files[name].Digest && k.Standing < least
+	})
+}
+
+// Refused returns the names of the files beside which a node without keys must not start, if they have data. That is how a restore looks.
+func (r *Record) Refused(v View) []string {
+	return slices.DeleteFunc(r.Beyond(v, Touched), func(name string) bool { return !r.Whole && (v.Files[name].Saved || v.Files[name].Listed) })
+}

@@ -1,0 +1,75 @@
+package lineage
+
+import "testing"
+
+func viewOf(key, dump File) View {
+	key.Digest = "key"
+	return View{Key: key, Files: map[string]File{"dump": dump}, Loaded: []string{"dump"}}
+}
+
+// A dump that comes back has the same content as the one that it replaces. It must not look like a volume that was copied, nor the reverse.
+func TestWhatWasPutBack(t *testing.T) {
+	for name, c := range map[string]struct {
+		key, dump        File
+		atStart, running Standing
+	}{
+		"nothing":                 {},
+		"cp":                      {dump: File{Modified: 1, Changed: 1}, atStart: PutBack, running: PutBack},
+		"rsync -a":                {dump: File{Inode: 1, Changed: 1}, atStart: PutBack, running: PutBack},
+		"cp -p, or a hard link":   {dump: File{Changed: 1}, atStart: Touched},
+		"chown -R":                {key: File{Changed: 1}, dump: File{Changed: 1}},
+		"cp, and chown -R":        {key: File{Changed: 1}, dump: File{Modified: 1, Changed: 1}, atStart: PutBack, running: PutBack},
+		"cp -a of the volume":     {key: File{Changed: 1}, dump: File{Inode: 1, Changed: 1}},
+		"cp -r of the volume":     {key: File{Inode: 1, Modified: 1, Changed: 1}, dump: File{Inode: 1, Modified: 1, Changed: 1}},
+		"another dump, same time": {dump: File{Digest: "other", Listed: true}, atStart: Foreign, running: Foreign},
+	} {
+		if c.dump.Digest == "" {
+			c.dump.Digest = "dump"
+		}
+		before, after := viewOf(File{}, File{Digest: "dump"}), viewOf(c.key, c.dump)
+		started, running := New(before, 0), New(before, 0)
+		started.Start(after, Written)
+		running.Notice(after)
+		started.Start(after, Written) // the next start remembers
+		for least := Touched; least <= Foreign; least++ {
+			if len(started.Beyond(after, least)) > 0 != (c.atStart >= least) || len(running.Beyond(after, least)) > 0 != (c.running >= least) {
+				t.Errorf("%s: a start has %+v, and a running node %+v", name, started.Known, running.Known)
+			}
+		}
+	}
+}
+
+// Only newer data of Redis replaces a node or stops it.
+func TestVerdicts(t *testing.T) {
+	const then, began = 100, 200
+	for name, c := range map[string]struct {
+		data               Data
+		continues          bool
+		unwritten, written Verdict
+	}{
+		"a newer dump":                {Data{Time: then + 1, ByRedis: true}, false, Import, Refuse},
+		"an older dump":               {Data{Time: then - 1, ByRedis: true}, false, Serve, Serve},
+		"a dump of the same second":   {Data{Time: then, ByRedis: true}, false, Serve, Serve},
+		"an empty dump":               {Data{Time: began, ByRedis: true, Empty: true}, false, Serve, Serve},
+		"a dump of Quord":             {Data{Time: began}, false, Serve, Serve},
+		"more commands":               {Data{AppendOnly: true}, true, Import, Refuse},
+		"fewer commands":              {Data{Time: then, Size: 5, ByRedis: true, AppendOnly: true}, false, Serve, Serve},
+		"other commands":              {Data{Time: then, Size: 20, ByRedis: true, AppendOnly: true}, false, Refuse, Refuse},
+		"commands without their base": {Data{ByRedis: true, AppendOnly: true}, false, Refuse, Refuse},
+	} {
+		first := viewOf(File{}, File{Digest: "first"})
+		first.Data = Data{Digest: "first", Size: 10, Time: then}
+		v := viewOf(File{}, File{Digest: "later"})
+		v.Data, v.Continues = c.data, c.continues
+		for stored, want := range map[Mark]Verdict{Unwritten: c.unwritten, Saved: c.written, Written: c.written, Unwritten[:5]: c.written} {
+			r, old, other := New(first, began), Record{}, New(first, began)
+			other.Key.Digest = "of another node"
+			if got := r.Decide(v, r.Start(v, stored)); got != want {
+				t.Errorf("%s, with the mark %q: got %d, want %d", name, stored, got, want)
+			}
+			if old.Decide(v, old.Start(v, stored)) != Serve || other.Decide(v, other.Start(v, stored)) != Serve {
+				t.Errorf("%s: a node without its record does not start", name)
+			}
+		}
+	}
+}

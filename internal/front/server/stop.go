@@ -1,0 +1,129 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/quorddb/quord/internal/front/operator"
+)
+
+// StopMode tells whether a stop saves.
+type StopMode int
+
+// The modes.
+const (
+	// StopPlain makes an unasked save, if there are save points.
+	StopPlain StopMode = iota
+	// StopSaving saves, or fails.
+	StopSaving
+	// StopNotSaving saves nothing.
+	StopNotSaving
+)
+
+const (
+	// stopSaveWithin bounds the unasked save of a stop. Docker kills a container ten seconds after it has asked it to stop.
+	stopSaveWithin = 5 * time.Second
+	// checkClientsEvery is the interval at which a stop looks for sessions that have not ended yet.
+	checkClientsEvery = 2 * time.Millisecond
+)
+
+// Stop ends the connections of all clients, and then makes the last save. So the files have every acknowledged write. Unless Stop
+// returns an error, the node must stop, and later calls save nothing. d may be nil.
+func (d *Dump) Stop(ctx context.Context, mode StopMode) error {
+	if d == nil {
+		return nil
+	}
+	select {
+	case d.stopTurn <- struct{}{}:
+		defer func() { <-d.stopTurn }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if d.stopped && mode == StopSaving && !d.HasAllWrites() {
+		return errors.New("this node is stopping")
+	}
+	if d.stopped || mode == StopNotSaving || mode == StopPlain && len(d.cfg.Points) == 0 {
+		d.stopped = true
+		return nil
+	}
+	s := d.srv
+	s.cfg.Saver.CancelAll() // the clients that wait for it get their replies
+	admit := s.dismissClients()
+	s.cfg.Saver.CancelAll()
+	if mode == StopSaving {
+		if err := d.saveNow(ctx, operator.ForSave); err != nil {
+			admit()
+			return err
+		}
+	} else if d.cfg.Unsaved() && !d.HasAllWrites() {
+		limited, cancel := context.WithTimeout(ctx, stopSaveWithin)
+		defer cancel()
+		if err := d.saveNow(limited, operator.Unasked); err != nil {
+			var reason any = err
+			if limited.Err() != nil {
+				reason = "it takes more than " + stopSaveWithin.String()
+			}
+			s.cfg.Log.Warn("the save at the stop is skipped, so the files of Redis lack the latest writes. Before you go back to Redis, "+
+				"run this command once with QUORD_SAVE_AND_EXIT=true", "reason", reason)
+		}
+	}
+	d.stopped = true
+	return nil
+}
+
+// saveNow waits for a save, which it interrupts when ctx ends.
+func (d *Dump) saveNow(ctx context.Context, why operator.Reason) error {
+	s := d.srv
+	save, err := s.cfg.Saver.Begin(why, s.savedAt)
+	if err != nil {
+		return err
+	}
+	defer context.AfterFunc(ctx, s.cfg.Saver.CancelAll)()
+	return save.Wait(s.stopping)
+}
+
+// dismissClients lets all clients finish their batches within CloseTimeout, and closes their connections. It spares those that wait in
+// SHUTDOWN, and those of ConnectSetup. New connections wait until admit is called, or until the server closes.
+func (s *Server) dismissClients() (admit func()) {
+	admitted := make(chan struct{})
+	s.mu.Lock()
+	s.admitted = admitted
+	s.mu.Unlock()
+	spared := func(c *session) bool {
+		return c.addr == string(setupAddr) || c.shutsDown.Load() || s.sessionOf(c.id) != c
+	}
+	clients := slices.DeleteFunc(s.all(), spared)
+	for _, c := range clients {
+		c.drain()
+	}
+	ticker := time.NewTicker(checkClientsEvery)
+	defer ticker.Stop()
+	for end := time.Now().Add(s.cfg.CloseTimeout); len(clients) > 0 && time.Now().Before(end); clients = slices.DeleteFunc(clients, spared) {
+		<-ticker.C
+	}
+	for _, c := range clients {
+		c.disconnect()
+	}
+	return func() {
+		s.mu.Lock()
+		s.admitted = nil
+		s.mu.Unlock()
+		close(admitted)
+	}
+}
+
+// awaitAdmission holds a new connection back while the clients are dismissed. The caller holds mu, which is released meanwhile.
+func (s *Server) awaitAdmission(conn net.Conn) {
+	for s.admitted != nil && !s.closing && conn.RemoteAddr() != setupAddr {
+		admitted := s.admitted
+		s.mu.Unlock()
+		select {
+		case <-admitted:
+		case <-s.stopping.Done():
+		}
+		s.mu.Lock()
+	}
+}
