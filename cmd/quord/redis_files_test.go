@@ -1,7 +1,9 @@
 package main
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -181,4 +183,31 @@ func TestUnusableFilesNameTheDump(t *testing.T) {
 	f.run(redisServer, 1, "dump.rdb has data from 2")
 	f.must(os.Rename(filepath.Join(f.dir, "quord-node"), filepath.Join(f.dir, "broken")))
 	f.serve(redisServer, "v", "GET k")
+}
+
+// Redis loads an archive that is unpacked over its volume. The node's store would ignore it, or mix two states.
+func TestAnArchiveOverTheVolume(t *testing.T) {
+	f := newFixture(t)
+	unpack := func(from, to string) {
+		f.must(fs.WalkDir(os.DirFS(filepath.Join(f.dir, from)), ".", func(name string, e fs.DirEntry, err error) error {
+			if err == nil && !e.IsDir() {
+				path := filepath.Join(f.dir, to, name)
+				err = errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(f.read(filepath.Join(from, name))), 0o600))
+			}
+			return err
+		}))
+	}
+	f.write("data/notes", "")
+	f.serve(redisServer+"--dir data", "OK", "SET k old")
+	unpack("data", "archive")
+	unpack("data", "mirror")
+	f.serve(redisServer+"--dir data", "OK", "SET k new")
+	unpack("data", "mirror") // as by rsync without --delete
+	f.serve(redisServer+"--dir mirror", "new", "GET k")
+
+	unpack("archive", "data")
+	f.run(redisServer+"--dir data", 1, "a copy was put over it")
+	f.must(os.RemoveAll(filepath.Join(f.dir, "data/quord-node")))
+	unpack("archive", "data")
+	f.serve(redisServer+"--dir data", "old", "GET k")
 }

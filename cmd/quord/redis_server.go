@@ -186,6 +186,7 @@ func (a *app) runStandalone(ctx context.Context, s *redisconf.Settings, out io.W
 		started()
 		standalone.Announce(s, out, log)
 	})
+	dir.Stopped()
 	if err == nil && dump.HasAllWrites() {
 		dir.MarkSaved()
 	}

@@ -14,6 +14,8 @@ type Record struct {
 	// Imported is the data that the first start has loaded, and Began the Unix time of that start.
 	Imported Data  `json:"imported"`
 	Began    int64 `json:"began"`
+	// Run is the number of the latest Run.
+	Run uint64 `json:"run"`
 	// Known has the files that the node has imported or written, or has been told to do without.
 	Known map[string]Known `json:"known"`
 }

@@ -40,6 +40,9 @@ type Dir struct {
 	source  string   // the file to import, or ""
 	listing string   // the files of Redis when source was chosen
 	ignored []string // the files that this start has been told to do without
+	// overlaid is set if a copy was put over the directory, and prepared when Prepare has succeeded.
+	overlaid, prepared bool
+
 	lineage lineage.Record
 	writes  writeMark
 	rename  func(from, to string) error // for the files of Redis; tests let it fail
@@ -208,7 +211,7 @@ func (d *Dir) finishImport() error {
 		return fmt.Errorf("the files of Redis in %s have changed during the import: wait until Redis has stopped, and start again", d.redis.path)
 	}
 	d.lineage.Notice(d.look()) // the node now has its key
-	if err := d.storeLineage(); err != nil {
+	if err := d.nextRun(); err != nil {
 		return err
 	}
 	if err := os.Rename(filepath.Join(d.Path, importingFile), filepath.Join(d.Path, importedFile)); err != nil {

@@ -14,6 +14,7 @@
 //	quord-node.before-import/  a node without writes, whose place a new import has taken
 //	quord-node/lineage         the lineage.Record; releases before 0.7.0 have none
 //	quord-node/unwritten       the lineage.Mark
+//	quord-node/run-N-KEY       empty: the latest lineage.Run
 //	quord-node/importing       the list of the files of Redis, while the import is incomplete
 //	quord-node/imported        the same file afterwards
 //	quord-node/file-names      the settings that have named the files of Redis at the first start, as one line (namesLine)

@@ -26,6 +26,7 @@ func (d *Dir) Prepare(ctx context.Context, s *redisconf.Settings, connect func()
 	login := client.Login{Addr: "this node", Protocol: 2, Through: connect}
 	c := client.New(login, 0)
 	defer c.Close()
+	defer func() { d.prepared = err == nil }()
 	if d.source != "" {
 		err = d.importData(ctx, login, log)
 	} else {

@@ -56,9 +56,13 @@ func (d *Dir) decide() (lineage.View, lineage.Verdict, error) {
 // review carries out the verdict for an existing node. It reports whether it has moved the node away, for a new import.
 func (d *Dir) review() (retired bool, _ error) {
 	v, verdict, err := d.decide()
+	d.overlaid = d.lineage.IsOverlaid(d.runs())
 	switch {
 	case err != nil:
 		return false, err
+	case d.overlaid && d.lineage.Whole && !d.redis.Ignore:
+		return false, fmt.Errorf("%s has files of two different moments, because a copy was put over it. To restore the copy, remove that "+
+			"directory, and put the copy back again. To try the mixture, start once with %s=true", d.Path, config.IgnoreFilesName)
 	case d.redis.Ignore:
 		d.ignored = d.lineage.Beyond(v, lineage.Touched)
 		return false, d.dismiss(v)
@@ -109,9 +113,13 @@ func (d *Dir) checkNewFiles(nodeIsEmpty func() bool, log *slog.Logger) error {
 		log.Warn("because of "+config.IgnoreFilesName+", the node goes on without these files of Redis. A save renames those that it replaces",
 			"files", d.ignored)
 	}
+	if d.overlaid {
+		log.Warn("a copy may have been put over the node's directory, and the node may then serve later or mixed data: "+
+			"to restore a copy, remove that directory first", "dir", d.Path)
+	}
 	v := d.look()
 	d.lineage.Notice(v)
-	if err := d.storeLineage(); err != nil { // a node must start on a full disk, and the next start notices the same
+	if err := d.nextRun(); err != nil { // a node must start on a full disk, and the next start notices the same
 		log.Warn("the state of the files of Redis cannot be recorded", "error", err)
 	}
 	if files := d.lineage.Refused(v); slices.ContainsFunc(files, d.redis.hasData) && nodeIsEmpty() {
