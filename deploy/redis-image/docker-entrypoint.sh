@@ -15,6 +15,9 @@ case ${1##*/} in
   *) exec "$@" ;;
 esac
 
+# As in the images of Redis and Valkey, other users cannot read new files. Bitnami's image shares them with its group.
+[ "$(umask)" != 0022 ] || [ -d /bitnami ] || umask 0077
+
 # The import of an append-only file needs room, also with a read-only root.
 [ -n "${TMPDIR-}" ] || touch /tmp 2>&- || export TMPDIR=/data
 

@@ -2,9 +2,13 @@ package redisconf
 
 import (
 	"cmp"
+	"errors"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/quorddb/quord/internal/node"
 )
 
 // bitnamiVariables has those variables of Bitnami's images that matter here, without REDIS_ or VALKEY_ before their names. Each function
@@ -17,6 +21,7 @@ var bitnamiVariables = []struct {
 	{"ACLFILE", valueOf("aclfile")},
 	{"PORT_NUMBER", valueOf("port")},
 	{"AOF_ENABLED", valueOf("appendonly")},
+	{"RDB_POLICY", func(v string) []string { return []string{"save", strings.Join(numbersIn(v), " ")} }},
 	{"ALLOW_REMOTE_CONNECTIONS", func(v string) []string { return wordsIf(!isYes(v), "bind 127.0.0.1 -::1") }},
 	{"TLS_ENABLED", func(v string) []string { return wordsIf(isYes(v), "tls-port 6379") }},
 	{"REPLICATION_MODE", func(v string) []string { return wordsIf(v != "master" && v != "primary", "replicaof primary 6379") }},
@@ -72,7 +77,9 @@ func (im *image) readBitnami(server string) {
 		return im.has(path)
 	}
 	im.dir, im.hasDir, im.Files.Valkey = filepath.Join(im.root, "bitnami", server, "data"), true, server == "valkey"
-	im.Volumes, im.MakeDir = append(im.Volumes, filepath.Join(im.root, "bitnami")), im.dir
+	im.Volumes = append(im.Volumes, filepath.Join(im.root, "bitnami"))
+	im.followDataDir(get("DATA_DIR"))
+	im.MakeDir, im.needsPassword = im.dir, !isYes(im.value("ALLOW_EMPTY_PASSWORD"))
 	instead, before, after := bitnamiFiles(server)
 	if include(instead) {
 		if name, _ := get("PASSWORD"); name != "" {
@@ -80,7 +87,9 @@ func (im *image) readBitnami(server string) {
 		}
 		return
 	}
-	include(before)
+	if !include(before) {
+		im.note(im.readLines(`save ""`, "the defaults of Bitnami's image"))
+	}
 	im.note(im.readLines("appendonly yes\nbind * -::*", "the defaults of Bitnami's image"))
 	for _, v := range bitnamiVariables {
 		if name, value := get(v.name); value != "" && v.directive(value) != nil {
@@ -91,6 +100,34 @@ func (im *image) readBitnami(server string) {
 	im.disabled = strings.Fields(strings.ReplaceAll(disabled, ",", " "))
 	_, overrides := get("OVERRIDES_FILE")
 	include(cmp.Or(overrides, after))
+}
+
+// followDataDir applies the variable for the data directory, unless the data lies in the usual one. Release 0.6.0 has ignored the variable,
+// and so do some of Bitnami's images. Compose files also use its name for a path of the host.
+func (im *image) followDataDir(name, value string) {
+	dir := filepath.Join(im.root, value)
+	switch {
+	case value == "" || dir == im.dir:
+	case !filepath.IsAbs(value) || !im.has(value) && !strings.HasPrefix(filepath.Clean(value), "/bitnami/"):
+		im.Warnings = append(im.Warnings, fmt.Sprintf("%s has no effect, because %q is no directory of a volume", name, value))
+	case isInUse(im.dir, dir):
+		im.stay(im.dir, dir)
+	default:
+		im.dir, im.Volumes = dir, append(im.Volumes, dir)
+	}
+}
+
+// checkOpen refuses a default user without a password, as Bitnami's image does. A node that has run before must start again.
+func (l *loader) checkOpen() error {
+	const problem = "the user default has no password, which Bitnami's image refuses: set REDIS_PASSWORD, or ALLOW_EMPTY_PASSWORD=yes"
+	switch {
+	case !l.needsPassword:
+	case node.Exists(filepath.Join(l.dir, NodeDir)):
+		l.Warnings = append(l.Warnings, problem)
+	default:
+		return errors.New(problem)
+	}
+	return nil
 }
 
 // warnOfBitnami names the settings of Bitnami's images that are not applied. Many services give REDIS_PASSWORD to the official image,

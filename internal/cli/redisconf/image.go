@@ -51,13 +51,23 @@ func (l *loader) readInImage(args []string, stdin string, environ []string) erro
 	l.ofImage = true
 	im.readArguments("VALKEY_EXTRA_FLAGS")
 
-	// An earlier version of Quord, or the replaced image, may have ignored these settings.
-	if l.dir != plain.dir && (node.Exists(filepath.Join(plain.dir, NodeDir)) || hasData(plain.dir) && !hasData(l.dir)) {
-		l.Warnings = append(l.Warnings, fmt.Sprintf("the data stays in %s, although the settings of the image name %s: "+
-			"stop the server, and move the files there", plain.dir, l.dir))
-		l.dir, l.ImageDir = plain.dir, l.dir
+	if l.dir != plain.dir && isInUse(plain.dir, l.dir) {
+		im.stay(plain.dir, l.dir)
 	}
 	return im.err
+}
+
+// isInUse reports whether the data lies in dir, although the settings of an image name another one. An earlier version of Quord, or the
+// replaced image, may have ignored these settings.
+func isInUse(dir, named string) bool {
+	return node.Exists(filepath.Join(dir, NodeDir)) || hasData(dir) && !hasData(named)
+}
+
+// stay chooses dir instead of the named one.
+func (im *image) stay(dir, named string) {
+	im.Warnings = append(im.Warnings, fmt.Sprintf("the data stays in %s, although the settings of the image name %s: "+
+		"stop the server, and move the files there", dir, named))
+	im.dir, im.ImageDir = dir, named
 }
 
 // hasData reports whether a directory has a node, or files of Redis with the usual names.

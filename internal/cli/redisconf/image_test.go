@@ -38,6 +38,21 @@ func TestSettingsOfImages(t *testing.T) {
 		{"REDIS_REPLICATION_MODE=slave", bitnami, "", "error: replicaof"},
 		{"REDIS_REPLICATION_MODE=master", bitnami, "", "AppendOnly:true"},
 		{"", bitnami + "|opt/bitnami/redis/mounted-etc/overrides.conf|requirepass secret", "", guarded},
+		{"ALLOW_EMPTY_PASSWORD=", bitnami, "", "error: the user default has no password"},
+		{"ALLOW_EMPTY_PASSWORD=no|REDIS_PASSWORD_FILE=empty", bitnami + "|empty|", "", "error: the user default has no password"},
+		{"ALLOW_EMPTY_PASSWORD=", bitnami, "--requirepass secret", guarded},
+		{"ALLOW_EMPTY_PASSWORD=", "bitnami/redis/" + node, "", "ALLOW_EMPTY_PASSWORD=yes the user default has no password, and"},
+		{"ALLOW_EMPTY_PASSWORD=", "", "", open},
+		{"REDIS_DATA_DIR=/mounted", bitnami + "|mounted/dump.rdb|", "", "/mounted log"},
+		{"REDIS_DATA_DIR=/bitnami/new", bitnami, "", "/bitnami/new log"},
+		{"REDIS_DATA_DIR=/of/the/host", bitnami, "", "/bitnami/redis/data log"},
+		{"REDIS_DATA_DIR=/mounted", "mounted/dump.rdb||bitnami/redis/" + node, "", "the data stays in"},
+		{"REDIS_DATA_DIR=/mounted", "mounted/x||bitnami/redis/data/dump.rdb|", "", "the data stays in"},
+		{"REDIS_RDB_POLICY=900#1 300#10", bitnami, "", "SavePoints:[{Seconds:900 Changes:1} {Seconds:300 Changes:10}]"},
+		{"REDIS_AOF_ENABLED=no", bitnami, "", "SavePoints:[]"},
+		{"", "", "--save 9 1 --save 5 2", "SavePoints:[{Seconds:9 Changes:1} {Seconds:5 Changes:2}]"},
+		{"REDIS_ARGS=--save 9 1 --save \"\"", "", "", "SavePoints:[]"},
+		{"", "", "--save --appendonly yes", "SavePoints:[{Seconds:3600 "},
 		{"", bitnami + "|" + node, "", "the data stays in"},
 		{"", bitnami + "|data/dump.rdb|", "", "the data stays in"},
 	} {
@@ -50,7 +65,7 @@ func TestSettingsOfImages(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		environ := append([]string{"_QUORD_IMAGE=" + root, "QUORD_DIR=" + root + "/data"}, strings.Split(c.environ, "|")...)
+		environ := append([]string{"_QUORD_IMAGE=" + root, "QUORD_DIR=" + root + "/data", "ALLOW_EMPTY_PASSWORD=yes"}, strings.Split(c.environ, "|")...)
 		s, err := Load(strings.Fields(c.args), "", environ)
 		got := fmt.Sprintf("%+v error: %v", s, err)
 		matches := strings.Contains(got, c.want)

@@ -12,7 +12,7 @@ var defaultPoints = []server.SavePoint{{Seconds: 3600, Changes: 1}, {Seconds: 30
 
 // addPoints applies a directive save. As in Redis, the first one replaces the default, later ones add to it, and an empty one removes all.
 func (l *loader) addPoints(value string) {
-	words := strings.FieldsFunc(value, func(r rune) bool { return r < '0' || r > '9' }) // checkForm allows only spaces and quotes besides
+	words := numbersIn(value) // checkForm allows only spaces and quotes besides
 	if !l.hasPoints || len(words) == 0 {
 		l.SavePoints, l.hasPoints = nil, true
 	}
@@ -22,6 +22,10 @@ func (l *loader) addPoints(value string) {
 		changes, _ := strconv.ParseUint(words[1], 10, 64)
 		l.SavePoints = append(l.SavePoints, server.SavePoint{Seconds: seconds, Changes: changes})
 	}
+}
+
+func numbersIn(text string) []string {
+	return strings.FieldsFunc(text, func(r rune) bool { return r < '0' || r > '9' })
 }
 
 // completePoints sets the points that hold. Users copy the append-only file at night too, so it follows the default ones if there are

@@ -84,8 +84,10 @@ type loader struct {
 	socket     string // as it is given
 	userLines  []directive
 	supervised bool
-	hasPoints  bool     // there was a directive save
-	disabled   []string // commands that no user may send
+	// needsPassword is set where the replaced image does not start without a password.
+	needsPassword bool
+	hasPoints     bool     // there was a directive save
+	disabled      []string // commands that no user may send
 }
 
 // maxErrors bounds the errors that Load returns. A file with more is probably no redis.conf.

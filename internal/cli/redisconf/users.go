@@ -48,6 +48,11 @@ func (l *loader) loadUsers() error {
 			}
 		}
 		l.Users += u.Line() + "\n"
+		if isDefault(u) && u.Enabled && u.NoPassword {
+			if err := l.checkOpen(); err != nil {
+				return err
+			}
+		}
 		switch name := strings.Trim(strconv.Quote(u.Name), `"`); {
 		case !reachable || !u.Enabled || !u.NoPassword:
 		case l.Protected:
