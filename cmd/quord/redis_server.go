@@ -57,7 +57,7 @@ func (a *app) redisServer() *cobra.Command {
 			"The settings apply at every start: --port, --bind, --unixsocket, --dir, --requirepass, --aclfile, --maxmemory and\n" +
 			"others. Those without a meaning, such as --hz, are named in the log. An unknown one stops the start, as does a\n" +
 			"protection that Quord lacks. Clients on other machines need a password, unless you give --protected-mode no\n" +
-			"or QUORD_PROTECTED_MODE=no.\n\n" +
+			"or QUORD_PROTECTED_MODE=no. With --http-addr HOST:PORT or QUORD_HTTP_ADDR, the node serves the console and /metrics.\n\n" +
 			"The first start imports the files of Redis in --dir, and leaves them as they are. The node keeps its own data in\n" +
 			"quord-node below that directory. `quord serve` with the same --dir lets it grow into a cluster.\n\n" +
 			"SAVE and BGSAVE write the files of Redis anew, and keep the old ones under other names. So do save points and a stop,\n" +
@@ -195,7 +195,7 @@ func (a *app) runStandalone(ctx context.Context, s *redisconf.Settings, out io.W
 
 // saveAndExit runs the node without clients, until it has written the files of Redis.
 func saveAndExit(ctx context.Context, cfg config.Serve, dir *standalone.Dir, log *slog.Logger) error {
-	cfg.Dir, cfg.UnixSocket, cfg.BackupTo = dir.Path, "", ""
+	cfg.Dir, cfg.UnixSocket, cfg.HTTPAddr, cfg.BackupTo = dir.Path, "", "", ""
 	if !node.Exists(cfg.Dir) {
 		return errors.New("the import had not finished, so the files of Redis have all data")
 	}

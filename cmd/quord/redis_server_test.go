@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -323,6 +324,22 @@ func TestRedisDataThatCannotBeImportedYet(t *testing.T) {
 	f.stop(f.start(line))
 	f.start(redisServer)
 	f.want("new", "GET k")
+}
+
+// An operator gets the console and the metrics at the address that is given, and the password guards the keys there too.
+func TestRedisServerServesHTTP(t *testing.T) {
+	f := newFixture(t)
+	f.env = []string{"QUORD_HTTP_ADDR=127.0.0.1"}
+	f.run(redisServer, 2, "want host:port")
+	f.env = []string{f.vars.Replace("QUORD_HTTP_ADDR=$PEER")}
+	f.wantPorts(f.start(redisServer+"--requirepass secret"), 2)
+	for path, want := range map[string]int{"/metrics": http.StatusOK, "/readyz": http.StatusOK, "/": http.StatusOK, "/debug/pprof/heap": http.StatusUnauthorized} {
+		reply, err := http.Get(f.vars.Replace("http://$PEER") + path)
+		f.must(err)
+		if f.must(reply.Body.Close()); reply.StatusCode != want {
+			t.Errorf("%s: got %s, want %d", path, reply.Status, want)
+		}
+	}
 }
 
 func TestUnixSocket(t *testing.T) {

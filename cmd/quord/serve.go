@@ -62,6 +62,10 @@ func (a *app) serve() *cobra.Command {
 			if cfg.Dir, err = standalone.DirForServe(cfg.Dir, log); err != nil {
 				return finalError{err}
 			}
+			if open := cfg.Exposed(); len(open) > 0 {
+				log.Warn("no password guards these addresses: any client that reaches them can read and change everything",
+					"open", open, "addr", cfg.Addr, "peer_addr", cfg.PeerAddr, "http_addr", cfg.HTTPAddr)
+			}
 			ready := func(n runningNode) { fmt.Fprintln(a.besideAudit(cfg), n.Banner()) }
 			if err = a.runNode(cmd.Context(), cfg, log, a.open, ready); cfg.StayDown && node.IsGone(err) {
 				return finalError{err}
@@ -105,10 +109,6 @@ func (a *app) runNode(ctx context.Context, cfg config.Serve, log *slog.Logger, o
 	surviveHangups(ctx, log)
 	if len(a.overridden) > 0 {
 		log.Warn("flags are given with different values, and only the last one of each counts", "flags", a.overridden)
-	}
-	if open := cfg.Exposed(); len(open) > 0 {
-		log.Warn("no password guards these addresses: any client that reaches them can read and change everything",
-			"open", open, "addr", cfg.Addr, "peer_addr", cfg.PeerAddr, "http_addr", cfg.HTTPAddr)
 	}
 	if cfg.Machine > 0 && cfg.Machine < leastMachine {
 		log.Warn("this process may use too little memory, so the system may kill it under writes: raise the limit of its container",

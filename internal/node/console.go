@@ -23,8 +23,8 @@ import (
 func (n *Node) openConsole(l listeners) {
 	hostName, _ := os.Hostname() // "" is left out
 	n.pages = web.New(web.Config{
-		Node: consoleNode{&backend{n}}, NodeID: n.self.Short(), Server: n.server.Load, Hosts: n.cfg.CertificateNames(hostName, l.bound()),
-		OnlyLoopback: config.IsLoopback(n.cfg.Addr),
+		Node: consoleNode{&backend{n}}, NodeID: n.self.Short(), Server: n.serverForHTTP, Hosts: n.cfg.CertificateNames(hostName, l.bound()),
+		OnlyLoopback: config.IsLoopback(n.cfg.Addr) && !n.standalone.admitsOthers(),
 	})
 	n.spawn(func() { n.pages.Record(n.ctx) })
 	if l.http == nil {
@@ -34,6 +34,14 @@ func (n *Node) openConsole(l listeners) {
 	cfg.Pages = n.pages
 	n.console = httpd.Open(l.http, cfg)
 	n.spawn(func() { n.pages.Watch(n.ctx) })
+}
+
+// serverForHTTP returns nil until the server can check a login. In the place of redis-server, it gets its users only with Prepare.
+func (n *Node) serverForHTTP() *server.Server {
+	if n.standalone != nil && !n.listening.Load() {
+		return nil
+	}
+	return n.server.Load()
 }
 
 // consoleNode implements web.Node. The console asks only once the node is a member, so the registry exists.

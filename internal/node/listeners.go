@@ -33,8 +33,8 @@ func listen(cfg *config.Serve, standalone *Standalone) (l listeners, err error) 
 		open("sentinel-addr", cfg.SentinelAddr, func() (err error) { l.sentinel, err = bind(cfg.SentinelAddr); return err })
 		open("failover-addr", cfg.FailoverAddr, func() (err error) { l.failover, err = bind(cfg.FailoverAddr); return err })
 		open("peer-addr", cfg.PeerAddr, func() (err error) { l.peer, err = net.Listen("tcp", cfg.PeerAddr); return err })
-		open("http-addr", cfg.HTTPAddr, func() (err error) { l.http, err = net.Listen("tcp", cfg.HTTPAddr); return err })
 	}
+	open("http-addr", cfg.HTTPAddr, func() (err error) { l.http, err = net.Listen("tcp", cfg.HTTPAddr); return err })
 	open("unixsocket", cfg.UnixSocket, func() (err error) { l.unix, err = listenUnix(cfg.UnixSocket, cfg.UnixSocketPerm); return err })
 	if err != nil {
 		l.close()

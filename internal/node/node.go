@@ -310,7 +310,7 @@ func (n *Node) coreConfig(pub ed25519.PublicKey, boot uint64) core.Config {
 		cfg.InMemory = true
 		n.log.Warn("the directory is in memory: a restart of this machine loses all its data. Give --dir a place on a disk", "dir", n.cfg.Dir, "on", medium)
 	}
-	if n.cfg.Loopback() {
+	if n.cfg.Loopback() || n.standalone != nil {
 		cfg.Ring, cfg.Settle = ring.Local(), 500*time.Millisecond
 	}
 	return cfg

@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -20,11 +21,11 @@ import (
 	"github.com/quorddb/quord/internal/storage/store"
 )
 
-// Standalone describes a node that runs in the place of redis-server. It is the only member of its cluster, and listens only for
-// Redis clients: on loopback, a port for peers would admit every process without the password.
+// Standalone describes a node that runs in the place of redis-server. It is the only member of its cluster, and has no port for
+// peers: on loopback, that would admit every process without the password.
 type Standalone struct {
 	server.Standalone
-	// Binds replace all TCP addresses of the settings. There may be none.
+	// Binds replace all TCP addresses of the settings but that for HTTP. There may be none.
 	Binds []Bind
 	// Prepare runs when the node has bound its addresses and can serve, before it accepts the first client. connect returns a
 	// connection that has all rights. An error ends the start.
@@ -85,6 +86,11 @@ func (s *Standalone) front() *server.Standalone {
 		return nil
 	}
 	return &s.Standalone
+}
+
+// admitsOthers reports whether clients on other machines need no password if their user has none. s may be nil.
+func (s *Standalone) admitsOthers() bool {
+	return s != nil && !s.Protected && slices.ContainsFunc(s.Binds, func(b Bind) bool { return !config.IsLoopback(b.Addr) })
 }
 
 // dump returns nil unless the node writes the files of Redis. s may be nil.

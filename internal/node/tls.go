@@ -189,7 +189,7 @@ func (n *Node) metricsLogin() func(ctx context.Context, user, password string, f
 		return nil
 	}
 	return func(ctx context.Context, user, password string, from net.Addr) bool {
-		s := n.server.Load()
+		s := n.serverForHTTP()
 		return s != nil && s.MayReadMetrics(ctx, user, password, from)
 	}
 }

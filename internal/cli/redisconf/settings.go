@@ -182,6 +182,11 @@ func (l *loader) apply(d directive) (err error) {
 // complete derives what depends on several settings.
 func (l *loader) complete(environ []string) (err error) {
 	l.flags["dir"] = l.dir
+	if _, given := l.flags["http-addr"]; !given {
+		if err := l.setHTTP(variable(environ, "QUORD_HTTP_ADDR")); err != nil {
+			return fmt.Errorf("QUORD_HTTP_ADDR: %w", err)
+		}
+	}
 	l.Node, err = config.LoadStandalone(l.flags, environ)
 	if err != nil {
 		return err
@@ -273,6 +278,7 @@ var applied = map[string]func(l *loader, value string) error{
 	"unixsocketperm":     func(l *loader, v string) error { return l.setFlag("unixsocketperm", v) },
 	"requirepass":        func(l *loader, v string) error { return l.setFlag("password", v) },
 	"aclfile":            func(l *loader, v string) error { l.aclFile = l.path(v); return nil },
+	"http-addr":          (*loader).setHTTP,
 	"maxclients":         func(l *loader, v string) error { return l.setFlag("max-clients", v) },
 	"availability-zone":  func(l *loader, v string) error { return l.setFlag("zone", v) },
 	"proto-max-bulk-len": (*loader).setMaxValue,
@@ -338,6 +344,14 @@ func (l *loader) setPort(v string) error {
 	}
 	l.port = strconv.FormatUint(port, 10)
 	return nil
+}
+
+// setHTTP needs a port, because the node may have none from which to derive one.
+func (l *loader) setHTTP(v string) error {
+	if _, _, err := net.SplitHostPort(v); err != nil && v != "" {
+		return errors.New("want host:port, such as 127.0.0.1:7379")
+	}
+	return l.setFlag("http-addr", v)
 }
 
 // maxHosts is the bound of Redis.

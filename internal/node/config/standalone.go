@@ -21,7 +21,7 @@ const (
 var standaloneNames = []string{TemporaryName, ProtectedName, SaveAndExitName, AutoSaveName, IgnoreFilesName}
 
 // LoadStandalone is like Load for a node in the place of redis-server. values has the settings that follow from those of Redis, by the
-// names of their flags. The environment may add others, but no address: node.Standalone has those.
+// names of their flags. The environment may add others, but no address for Redis clients: node.Standalone has those.
 func LoadStandalone(values map[string]string, environ []string) (Serve, error) {
 	all := map[string]string{
 		"init": "true", "addr": "127.0.0.1:0", "peer-addr": "127.0.0.1:0", "cluster-addr": "", "http-addr": "", "sentinel-addr": "", "failover-addr": "",
