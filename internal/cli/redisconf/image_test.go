@@ -41,7 +41,7 @@ func TestSettingsOfImages(t *testing.T) {
 		{"ALLOW_EMPTY_PASSWORD=", bitnami, "", "error: the user default has no password"},
 		{"ALLOW_EMPTY_PASSWORD=no|REDIS_PASSWORD_FILE=empty", bitnami + "|empty|", "", "error: the user default has no password"},
 		{"ALLOW_EMPTY_PASSWORD=", bitnami, "--requirepass secret", guarded},
-		{"ALLOW_EMPTY_PASSWORD=", "bitnami/redis/" + node, "", "ALLOW_EMPTY_PASSWORD=yes the user default has no password, and"},
+		{"ALLOW_EMPTY_PASSWORD=", "bitnami/redis/" + node, "", "Warnings:[the user default has no password, which"},
 		{"ALLOW_EMPTY_PASSWORD=", "", "", open},
 		{"REDIS_DATA_DIR=/mounted", bitnami + "|mounted/dump.rdb|", "", "/mounted log"},
 		{"REDIS_DATA_DIR=/bitnami/new", bitnami, "", "/bitnami/new log"},

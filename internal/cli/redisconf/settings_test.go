@@ -39,7 +39,7 @@ func TestMeaning(t *testing.T) {
 		{"--logfile|log|--dir|a|--dir|b", "", "LogFile:a/b/log "},
 		{"--port 7|--bind|a|--bind|b -::1", "", "Binds:[{Addr:b:7 Optional:false} {Addr:[::1]:7 Optional:true}]"},
 		{"--bind||--unixsocket|s", "", "Binds:[] "},
-		{"--save|--port|7|--save||--save|60|1|--save 60 1|--appendonly|yes|--save", "", "Ignored:[appendonly save]"},
+		{"--save|--port|7|--save||--save|60|1|--save 60 1|--appendonly|yes|--save", "", "SavePoints:[{Seconds:3600 "},
 		{"-", `pidfile "a \x41\"#"`, `PIDFile:a A"# `},
 		{"-", `pidfile 'a\'\n'`, `PIDFile:a'\n `},
 		{`--pidfile|"a`, "", `PIDFile:"a `},

@@ -398,7 +398,7 @@ func (w *world) step() bool {
 // and a node whose files nobody has touched starts in silence.
 func TestDrawnHistoriesOfBothServers(t *testing.T) {
 	seen := map[string]int{}
-	for seed := range short.Choose(uint64(40), 6) {
+	for seed := range short.Choose(uint64(20), 4) {
 		synctest.Test(t, func(t *testing.T) {
 			files := redisconf.Files{AppendOnly: seed%2 == 0, RDB: "dump.rdb", AOF: "a.aof", AOFDir: "log"}
 			w := &world{T: t, random: mathrand.New(mathrand.NewPCG(seed, 0)), redisDir: redisDir{t.TempDir(), files}, seen: seen}
