@@ -8,20 +8,20 @@ package store
 const leastCacheShare = 16
 
 // balance makes the residents and the cache of values fit into their memory. inherited is the size of the pairs that the cache has just lost
-// because they became resident. The caller holds checkpointer.running.
-func (s *Store) balance(inherited int64) {
+// because they became resident. It returns the memory that the residents may have. The caller holds checkpointer.running.
+func (s *Store) balance(inherited int64) (room int64) {
 	r, all := s.residents.Table, s.cfg.ValueCacheBytes-s.keys.bytes
 	if r.Bytes() == 0 {
-		return
+		return all
 	}
 	cache, pushedOut := s.valueCache.metrics(), s.valueCache.takePushedOut()
 	// The hand of the residents goes as far round as that of the cache has gone. A small cache would take it round too often.
 	const mostOfARound = 0.25
 	r.Sweep(0, int64(float64(r.Bytes())*min(float64(pushedOut)/float64(max(cache.LimitBytes, 1)), mostOfARound)))
-	room := all - max(cache.Bytes-inherited, all/leastCacheShare)
-	s.stretch(room)
+	room = all - max(cache.Bytes-inherited, all/leastCacheShare)
 	r.Sweep(room, 2*r.Bytes()) // the first round may only take the second chances
 	s.valueCache.setLimit(max(all-r.Bytes(), all/leastCacheShare))
+	return room
 }
 
 // balanceAside calls balance unless a checkpoint is running, which does that itself.

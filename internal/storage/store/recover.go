@@ -19,8 +19,9 @@ func (s *Store) recover() error {
 	if err != nil {
 		return err
 	}
-	moved := after
+	moved, replayed := after, int64(0)
 	s.journal, err = s.openJournal(after, secret, func(number uint64, payload []byte) error {
+		replayed += int64(len(payload))
 		if err := s.replay(after, number, payload); err != nil || !s.checkpointDue(1) {
 			return err
 		}
@@ -37,6 +38,7 @@ func (s *Store) recover() error {
 		s.cfg.Logger.Warn("the last sync before the crash is incomplete, and some of its writes are dropped. A power failure does this to writes that "+
 			"were not acknowledged. If the disk has damaged them instead, a tablet without other replicas has lost them", "dir", s.cfg.Dir)
 	}
+	s.warm(replayed)
 	if moved == after {
 		return nil
 	}

@@ -241,8 +241,14 @@ func TestResidentsShareTheMemoryOfTheCache(t *testing.T) {
 	}
 }
 
-// After a crash under load, the entries that are evaluated again find their keys in memory.
+// After a crash under load, the entries that are evaluated again find their keys in memory. That holds too if Open itself takes a checkpoint.
 func TestALongJournalMakesOpenReadTheKeys(t *testing.T) {
+	for _, checkpointBytes := range []int64{1 << 20, 500 << 10} {
+		longJournalMakesOpenReadTheKeys(t, checkpointBytes)
+	}
+}
+
+func longJournalMakesOpenReadTheKeys(t *testing.T, checkpointBytes int64) {
 	const keys = 3000
 	h := newHarness(t, store.Config{CheckpointBytes: 1 << 20, Hashed: allHashed})
 	defer h.Close()
@@ -252,8 +258,9 @@ func TestALongJournalMakesOpenReadTheKeys(t *testing.T) {
 	}
 	long := strings.Repeat("long", 150_000)
 	setHashed(t, h.store, 0, 1, long)
+	h.cfg.CheckpointBytes = checkpointBytes
 	h.Crash(t)
-	if n := missesOf(t, h.store, 0, keys); n > 0 {
+	if n := missesOf(t, h.store, 1, keys); n > 0 {
 		t.Errorf("%d keys are not in memory", n)
 	}
 	if value, _ := h.store.Get([]byte(hashedKey(0))); string(value) != long {

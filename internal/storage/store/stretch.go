@@ -14,11 +14,12 @@ const (
 // journalBytes returns the size of the journal that triggers a checkpoint.
 func (s *Store) journalBytes() int64 { return max(s.cfg.CheckpointBytes, s.stretched.Load()) }
 
-// stretch decides that size anew. room is the memory that the residents may have.
+// stretch decides that size anew. room is the memory that the residents may have. Only a checkpoint or Open calls it, because Writes would
+// wait if the size fell far below the backlog.
 func (s *Store) stretch(room int64) {
 	resident := s.residents.Bytes()
 	bytes := min(resident/residentsPerJournal, maxJournalFactor*s.cfg.CheckpointBytes, s.space.room.spare()/journalsPerRoom)
-	if bytes <= s.cfg.CheckpointBytes || resident > room-room/8 {
+	if bytes <= s.cfg.CheckpointBytes || resident > room-room/4 {
 		bytes = 0
 	} else if _, stored := s.hashedKinds(); stored > storedPerResident*resident {
 		bytes = 0

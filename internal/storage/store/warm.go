@@ -11,8 +11,8 @@ import (
 // many times as long as that evaluation, but a scan reads a key in a fraction of it. So Open reads the hashed keys into the table of residents.
 
 const (
-	// minWarmedBacklog is the least size of the journal for which that is worth it.
-	minWarmedBacklog = 4 << 20
+	// minWarmedJournal is the least size of the journal for which that is worth it.
+	minWarmedJournal = 4 << 20
 	// warmedPerByte is how many bytes of pairs a scan reads in less time than the lookups for one byte of the journal take.
 	warmedPerByte = 16
 	// storedPerResident is how many times as large the tables of some pairs may be, since they hold old values too.
@@ -23,10 +23,10 @@ const (
 	replayTime = 3 * time.Second
 )
 
-// warm makes short pairs of Pebble resident, if the journal is long and they may fit. It is for Open, while nobody else uses the store.
-func (s *Store) warm() {
-	room := min(warmedPerByte*s.backlog.Load(), (s.cfg.ValueCacheBytes-s.keys.bytes)*(leastCacheShare-1)/leastCacheShare)
-	if s.backlog.Load() < min(minWarmedBacklog, s.cfg.CheckpointBytes/2) {
+// warm makes short pairs of Pebble resident, if the replayed journal had many bytes and they may fit. It is for Open, while nobody else uses the store.
+func (s *Store) warm(replayed int64) {
+	room := min(warmedPerByte*replayed, (s.cfg.ValueCacheBytes-s.keys.bytes)*(leastCacheShare-1)/leastCacheShare)
+	if replayed < min(minWarmedJournal, s.cfg.CheckpointBytes/2) {
 		return
 	}
 	kinds, stored := s.hashedKinds()
@@ -53,6 +53,7 @@ func (s *Store) warm() {
 		})
 	}
 	all.Wait()
+	s.stretch(s.balance(0))
 	s.compactions.rest(replayTime)
 }
 
