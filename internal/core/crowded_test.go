@@ -3,6 +3,7 @@ package core_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -10,11 +11,12 @@ import (
 	"github.com/quorddb/quord/internal/sim"
 )
 
-// flood submits MSETs of 500 keys, each as a request of its own. With two tablets, a batch has room for about four.
+// flood submits MSETs of 500 keys, each as a request of its own. With two tablets, a batch has room for about four. Each also
+// sets a key of its own, which is the prefix with its number.
 func (w *world) flood(n *sim.Machine, prefix string, count int) (calls []*sim.Call) {
 	for i := range count {
-		args := []string{"MSET"}
-		for k := range 500 {
+		args := []string{"MSET", fmt.Sprint(prefix, i), "1"}
+		for k := range 499 {
 			args = append(args, fmt.Sprint(prefix, i%8, "-", k), "1")
 		}
 		calls = append(calls, n.Coordinate(line(args...)))
@@ -23,8 +25,9 @@ func (w *world) flood(n *sim.Machine, prefix string, count int) (calls []*sim.Ca
 	return calls
 }
 
-// A coordinator with work for more than two timeouts slows its clients down, and fails none. A node with one client does not wait for the others.
-func TestACrowdedCoordinatorFailsNobody(t *testing.T) {
+// A coordinator with work for more than two timeouts answers everybody in time, or clients would send their writes again. A write
+// that it refuses is never executed. A node with one client does not wait for the others.
+func TestACrowdedCoordinatorKeepsTheDeadlines(t *testing.T) {
 	t.Run("direct", func(t *testing.T) { crowdedCoordinator(t, false) })
 	t.Run("forwarded", func(t *testing.T) { crowdedCoordinator(t, true) })
 }
@@ -44,11 +47,22 @@ func crowdedCoordinator(t *testing.T, forwarded bool) {
 	calls := slices.Concat(w.flood(leader, "a", each), w.flood(others[0], "b", each))
 	single := w.flood(others[1], "c", 1)[0]
 	w.answered(time.Minute, append(calls, single)...)
-	for i, c := range append(calls, single) {
-		w.want(fmt.Sprint("MSET ", i), w.reply(c), "+OK\r\n")
+	if !single.OK() || single.Took > time.Second {
+		t.Errorf("the single MSET: %q after %v", w.reply(single), single.Took)
 	}
-	if last := calls[len(calls)-1]; last.Took < 2*timeout || single.Took > time.Second {
-		t.Errorf("the last MSET of the crowd took %v, and the single one %v", last.Took, single.Took)
+	w.run(2 * timeout)
+	done := 0
+	for i, c := range calls {
+		reply, exists := w.reply(c), w.client(leader, "EXISTS", fmt.Sprint("ab"[i/each:][:1], i%each))
+		if c.OK() {
+			done++
+		}
+		if c.Took > timeout || c.OK() != (exists == ":1\r\n") || !c.OK() && !strings.Contains(reply, "TRYAGAIN") {
+			t.Errorf("MSET %d: %q after %v, and EXISTS answers %q", i, reply, c.Took, exists)
+		}
+	}
+	if done < 20 || done > each {
+		t.Errorf("%d of %d MSETs were executed", done, len(calls))
 	}
 }
 
@@ -74,7 +88,7 @@ func TestAPlainWriteDoesNotWaitForFullBatches(t *testing.T) {
 // A cut pauses the batches, and a move has to wait in their queue.
 func TestABackupAndAMoveGetThroughACrowdedCoordinator(t *testing.T) {
 	cfg := over(33, 2, sim.Path{RoundTrip: 50 * time.Millisecond})
-	cfg.Quiet = true
+	cfg.RequestTimeout, cfg.Quiet = time.Minute, true
 	w := farCluster(t, cfg, 3)
 	n, keys := w.Leader(0), jobKeys(20)
 	w.storeOwnNames(n, keys)
@@ -86,7 +100,12 @@ func TestABackupAndAMoveGetThroughACrowdedCoordinator(t *testing.T) {
 	if calls[len(calls)-1].Over() {
 		t.Error("the cut has waited for the whole queue")
 	}
-	if values, _ := w.copyCut(n, 1, cut); len(values) < 500 || len(values)%500 != len(keys) {
+	values, _ := w.copyCut(n, 1, cut)
+	for i := 8; i < 80; i++ { // only the first MSET of each group adds 500 keys
+		delete(values, fmt.Sprint("a", i))
+		delete(values, fmt.Sprint("b", i))
+	}
+	if len(values) < 500 || len(values)%500 != len(keys) {
 		t.Errorf("the backup has %d keys, want whole MSETs and %d jobs", len(values), len(keys))
 	}
 	w.answered(time.Minute, calls...)
@@ -99,10 +118,15 @@ func TestABackupAndAMoveGetThroughACrowdedCoordinator(t *testing.T) {
 	}
 }
 
-// Nodes of format 5 do not understand news of progress, so there every request ends within its timeout.
-func TestACrowdedCoordinatorKeepsTheTimeoutInFormat5(t *testing.T) {
+// In format 5 the coordinator sends no news of progress, and in format 6 it knows no deadlines of other nodes.
+func TestACrowdedCoordinatorKeepsTheTimeoutInOlderFormats(t *testing.T) {
+	t.Run("5", func(t *testing.T) { crowdedInFormat(t, 5) })
+	t.Run("6", func(t *testing.T) { crowdedInFormat(t, 6) })
+}
+
+func crowdedInFormat(t *testing.T, f uint32) {
 	cfg := over(34, 2, sim.Path{RoundTrip: 50 * time.Millisecond})
-	cfg.Format, cfg.RequestTimeout, cfg.Quiet = 5, 2*time.Second, true
+	cfg.Format, cfg.RequestTimeout, cfg.Quiet = f, 2*time.Second, true
 	w := farCluster(t, cfg, 3)
 	calls := slices.Concat(w.flood(w.nodes[0], "a", 60), w.flood(w.nodes[1], "b", 60))
 	w.answered(cfg.RequestTimeout+100*time.Millisecond, calls...)

@@ -23,7 +23,7 @@ func TestFootprintCountsWhatIsThere(t *testing.T) {
 		}}},
 		"bytes of snapshots that count as waiting": {transfers: transfers{queuedBytes: maxQueued + 1}},
 	} {
-		c.router, c.txn, c.hints = &router.Router{}, transactions{coordinator.New(nil, nil), participant.New(nil, nil)}, &hints.Hints{}
+		c.router, c.txn, c.hints = &router.Router{}, transactions{coordinator.New(nil, nil, 0), participant.New(nil, nil)}, &hints.Hints{}
 		c.indexes, c.spread = indexing.New(indexing.Config{}, nil), &spread.Reads{}
 		var got []string
 		for _, h := range c.Footprint() {

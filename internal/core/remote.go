@@ -139,6 +139,9 @@ func (c *Core) handleRequest(from ident.NodeID, m *wire.Request, fetched bool) {
 		Commands: commands, Waiter: w, Known: m.Known, From: from, Ticket: m.ID, Merged: w.merged, Notes: &w.notes, Fetched: true,
 		ID: statemachine.RequestID{Node: asker, Boot: m.Boot, Number: m.Number, Low: m.Low}, Copies: m.Copies,
 	}
+	if m.Left > 0 {
+		r.Deadline = c.now.Mono + m.Left
+	}
 	var o request.Outcome
 	switch {
 	case r.Merged && c.long.IsLong(p.group, commands):

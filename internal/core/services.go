@@ -43,7 +43,7 @@ func (c *Core) startServices() (err error) {
 	}
 	c.hints, err = hints.New(hints.Config{Serial: cfg.Seed >> 1, Timeout: cfg.RequestTimeout, Bytes: cfg.HintBytes, Log: &c.log}, node, hints.OnNode(node, cfg.MaxValue), c.store)
 	c.quorums, c.waits, c.copies = quorum.New(node, h, &c.long), waits.New(node), acks.New(node, cfg.RequestTimeout)
-	c.txn = transactions{coordinator.New(node, transactionHost{c}), participant.New(node, transactionHost{c})}
+	c.txn = transactions{coordinator.New(node, transactionHost{c}, cfg.RequestTimeout), participant.New(node, transactionHost{c})}
 	c.witness, c.backups, c.layouts = witness.New(node, cfg.Key, cfg.Sign), cut.New(node, cutHost{c}, c.store), layouts.New(node, c.statusOf)
 	cfg.Indexing.Store, cfg.Indexing.Lanes = c.store, cfg.Lanes.Count
 	c.indexes = indexing.New(cfg.Indexing, node)

@@ -134,7 +134,7 @@ var layout = map[string]struct {
 	"internal/cluster/policy":     {pure, "eviction request slot"},
 	"internal/cluster/pubsub":     {pure, "codec ident links slot"},
 	"internal/cluster/upgrade":    {pure, "admin format ident registry wire"},
-	"internal/cluster/wire":       {pure, "bootstrap codec format ident links request ring slot"},
+	"internal/cluster/wire":       {pure, "bootstrap codec ident links request ring slot"},
 	"internal/cluster/membership": {pure, "bootstrap eventlog format ident jointoken kv links registry ring wire"},
 	"internal/cluster/failover":   {pure, "ident links wire"},
 	"internal/cluster/peer":       {shell, "codec ident links loop"},

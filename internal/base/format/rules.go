@@ -5,7 +5,8 @@ package format
 
 // The rules of format 7.
 var (
-	PostponedExpiries = define(seven, "A write that postpones an expiry leaves the index of expiries alone, so sessions are renewed with less work.")
+	PostponedExpiries    = define(seven, "A write that postpones an expiry leaves the index of expiries alone, so sessions are renewed with less work.")
+	CoordinatorDeadlines = define(seven, "A request tells the coordinator how much of its timeout is left. One that would end too late is not begun, and answers TRYAGAIN.")
 )
 
 // The rules of format 6.

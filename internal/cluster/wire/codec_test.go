@@ -30,6 +30,7 @@ func someMessages() []Message {
 		&Request{ID: 301, Tablet: 1<<32 - 1, Commands: []byte{}},
 		&Request{ID: 302, Tablet: 8, Forward: true, Commands: []byte{}},
 		&Request{ID: 303, Tablet: 9, Write: true, ForwardedFor: ident.NodeID{7}, Boot: 1, Number: 2, Low: 1, Commands: []byte("c")},
+		&Request{ID: 305, Write: true, Copies: 2, Left: 3999 * time.Millisecond, Boot: 1, Number: 2, Low: 1, Commands: []byte("c")},
 		&Request{ID: 304, Tablet: 9, Quorum: true, Replicas: 2, Commands: []byte("c")},
 		&ReplicaRead{ID: 1 << 40, Tablet: 9, Known: request.Known{End: 5, Layout: request.AnyLayout}, Applied: 300, Index: 301, Commands: []byte("c")},
 		&ReplicaReply{ID: 1 << 40, Outcome: request.Done, Replica: 3, Epoch: 4, Applied: 300, Pending: 301, Replies: []byte("r")},

@@ -4,9 +4,9 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/quorddb/quord/internal/base/codec"
-	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/bootstrap"
@@ -88,6 +88,8 @@ type Request struct {
 	// Quorum asks any replica to execute a read at the level request.Quorum, with answers of Replicas of them (0: a majority).
 	Quorum   bool
 	Replicas uint8
+	// Left is how long the sender of a request to the coordinator will wait, in whole milliseconds. It must be 0 before format 7.
+	Left     time.Duration
 	Commands []byte
 }
 
@@ -100,7 +102,7 @@ const (
 	flagCopies
 	flagYields
 	flagCoordinated
-	knownRequestFlags = 1<<iota - 1
+	flagLeft
 )
 
 // Response answers a Request. Leader is the leader that the answering node knows; with request.Done, zero means that
@@ -362,6 +364,9 @@ func (m *Request) append(b []byte) []byte {
 	if m.Known.Coordinated {
 		flags |= flagCoordinated
 	}
+	if m.Left >= time.Millisecond {
+		flags |= flagLeft
+	}
 	b = append(b, flags)
 	if flags&flagForwarded != 0 {
 		b = append(b, m.ForwardedFor[:]...)
@@ -371,6 +376,9 @@ func (m *Request) append(b []byte) []byte {
 	}
 	if flags&flagCopies != 0 {
 		b = append(b, m.Copies)
+	}
+	if flags&flagLeft != 0 {
+		b = binary.AppendUvarint(b, uint64(m.Left.Milliseconds()))
 	}
 	b = binary.AppendUvarint(b, m.Boot)
 	b = binary.AppendUvarint(b, m.Number)
@@ -552,9 +560,6 @@ func decode(kind Kind, body []byte) (any, error) {
 	case KindRequest:
 		q := &Request{ID: r.Uvarint(), Tablet: r.Uvarint32(), Known: request.Known{End: decodeEnd(&r), Layout: r.Uvarint() - 1}}
 		flags := r.Byte()
-		if flags&^knownRequestFlags != 0 {
-			return nil, fmt.Errorf("%w: %w", ErrDamaged, format.Unknown(fmt.Sprintf("a request with the flags %#x", flags)))
-		}
 		q.Write, q.Forward, q.Yields = flags&flagWrite != 0, flags&flagForward != 0, flags&flagYields != 0
 		q.Known.Coordinated = flags&flagCoordinated != 0
 		if flags&flagForwarded != 0 {
@@ -565,6 +570,9 @@ func decode(kind Kind, body []byte) (any, error) {
 		}
 		if flags&flagCopies != 0 {
 			q.Copies = r.Byte()
+		}
+		if flags&flagLeft != 0 {
+			q.Left = time.Duration(r.Uvarint32()) * time.Millisecond
 		}
 		q.Boot, q.Number, q.Low, q.Commands = r.Uvarint(), r.Uvarint(), r.Uvarint(), r.Rest()
 		m = q

@@ -21,6 +21,7 @@ const (
 	Yielded
 	Unmerged
 	KeysMoving
+	Overdue
 )
 
 // reasonShift is the position of the reason in an Outcome.
@@ -54,6 +55,7 @@ var reasons = [...]Reason{
 	Yielded >> reasonShift:           {"yielded", "other clients have waited longer for the data"},
 	Unmerged >> reasonShift:          {"unmerged", "the reads of several clients are too large for one request"},
 	KeysMoving >> reasonShift:        {"keys_moving", "keys are moving to other slots, and take turns with searches"},
+	Overdue >> reasonShift:           {"overdue", "earlier commands across tablets have left too little of --request-timeout"},
 }
 
 // Kind returns the outcome without its reason.

@@ -41,7 +41,6 @@ type Request struct {
 	Layout uint64
 	// Deadline is when the request ends at the latest, on the clock of the node, which sets it to its timeout unless it is
 	// earlier. A request in place of one that has ended with Moved gets its Deadline, so that the client does not wait longer.
-	// The node postpones it while the request moves up in the coordinator's queue.
 	Deadline time.Duration
 	Write    bool
 	Level    Level // of a read

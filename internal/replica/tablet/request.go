@@ -23,6 +23,8 @@ type Request struct {
 	// ID identifies a write in all its attempts. Copies is that of the request.Request.
 	ID     statemachine.RequestID
 	Copies uint8
+	// Deadline is when the node of the client stops waiting, on this node's clock, or 0 if that is unknown. Only the coordinator heeds it.
+	Deadline time.Duration
 	// Held is not nil if the write has already waited for a transaction. Commands is then a copy.
 	Held *Hold
 	// Publishing goes into the entry of a write.

@@ -58,6 +58,7 @@ type batch struct {
 	asked       []*part // the tablets that may have a reservation or locks
 	passes      int
 	scriptLimit int // in milliseconds
+	begunAt     time.Duration
 	renewedAt   time.Duration
 	// commit is the encoded statemachine.Commit, and committed holds its results.
 	commit    []byte
@@ -68,7 +69,7 @@ type batch struct {
 
 // begin begins a batch with the first requests of the queue.
 func (c *Coordinator) begin() {
-	b := &batch{c: c, reserve: txn.Keys, renewedAt: c.node.Now}
+	b := &batch{c: c, reserve: txn.Keys, begunAt: c.node.Now, renewedAt: c.node.Now}
 	cfg := c.host.Draft()
 	cfg.Slots, cfg.Layout = c.group.Slots(), c.node.Slots().Layout()
 	cfg.History, cfg.Role = tablet.HistoryOf(c.group).ID, tablet.RoleOf(c.group)

@@ -155,6 +155,8 @@ func (b *batch) preparePart(p *part, m txn.Prepare, changes []byte) {
 
 // prepared proposes the commit.
 func (b *batch) prepared() {
+	now := b.c.node.Now
+	b.c.pace.note(duration{now - b.begunAt, now + b.c.timeout}, now)
 	b.committed = b.results()
 	m := statemachine.Commit{Batch: b.id, Results: slices.Clone(b.committed), Scripts: b.draft.Scripts()}
 	for i := range m.Results {

@@ -45,6 +45,8 @@ type Coordinator struct {
 	serving.Passive
 	host Host
 	node *serving.Host
+	// timeout is that of this node's requests.
+	timeout time.Duration
 
 	// group leads tablet 0 in term; it is nil until the first request of a leadership.
 	group  *tablet.Group
@@ -62,7 +64,8 @@ type Coordinator struct {
 	cache       cache
 	layout      uint64 // version of the layout of the cache
 	committedAt time.Duration
-	progressAt  time.Duration // the latest commit, or a later answer to a share
+	progressAt  time.Duration // the latest commit, answer to a share, or tick during an evaluation
+	pace        pace
 	dividing    dividing
 
 	ended   []*call // not yet handled
@@ -91,6 +94,7 @@ type pending struct {
 	copies   uint8
 	waiter   tablet.Waiter
 	since    time.Duration
+	deadline time.Duration // that of its tablet.Request
 	toldAt   time.Duration // when it has arrived, or was last told of progress
 	// problem is an error that replaces the evaluation of the first command, or empty.
 	problem string
@@ -108,9 +112,9 @@ type requestKey struct {
 
 func (p *pending) key() requestKey { return requestKey{p.id.Node, p.id.Boot, p.id.Number} }
 
-// New returns a Coordinator without requests.
-func New(node *serving.Host, host Host) *Coordinator {
-	return &Coordinator{node: node, host: host, requests: map[requestKey]*pending{}, turns: turns{holds: map[string]time.Duration{}}}
+// New returns a Coordinator without requests. timeout is that of the node's requests.
+func New(node *serving.Host, host Host, timeout time.Duration) *Coordinator {
+	return &Coordinator{node: node, host: host, timeout: timeout, requests: map[requestKey]*pending{}, turns: turns{holds: map[string]time.Duration{}}}
 }
 
 // Take takes a request while g leads tablet 0. If it returns request.Accepted, the waiter receives the outcome. The replies end with one more, see
@@ -123,10 +127,13 @@ func (c *Coordinator) Take(g *tablet.Group, r *tablet.Request) request.Outcome {
 	if c.group == nil {
 		c.group, c.term, c.serial = g, g.Term(), g.Term()<<32 // mostly above all serial numbers of earlier terms
 	}
-	p := &pending{id: r.ID, copies: r.Copies, waiter: r.Waiter, since: c.node.Now, toldAt: c.node.Now}
+	p := &pending{id: r.ID, copies: r.Copies, waiter: r.Waiter, since: c.node.Now, deadline: r.Deadline, toldAt: c.node.Now}
 	if first := c.requests[p.key()]; first != nil {
 		first.waiter = r.Waiter // the earlier attempt has given up
 		return request.Accepted
+	}
+	if !c.node.HasMajority(g) {
+		return request.NoMajority
 	}
 	if len(c.requests) >= maxQueue || c.bytes >= maxQueueBytes {
 		return request.QueueFull
@@ -209,6 +216,9 @@ func (c *Coordinator) Tick() {
 	}
 	c.Observe()
 	c.Step()
+	if c.batch != nil && c.batch.phase == evaluating {
+		c.progressAt = c.node.Now
+	}
 	c.attendQueue()
 	if c.batch != nil {
 		c.tellProgress(c.batch.requests)

@@ -33,6 +33,7 @@
 //     take a job.
 //   - Once the commit is proposed, only its entry or the end of the term ends the batch.
 //   - A request that ends with request.Busy or request.NotLeader is in no batch that may be committed.
+//   - No batch takes a request after its deadline, if that is known.
 //   - Fetched data needs no lease and no reservation to be safe. Prepare validates all of it.
 //
 // The files: coordinator has the events and the queue; waiting the order and the limits of a long queue;

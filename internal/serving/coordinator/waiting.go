@@ -15,19 +15,21 @@ const (
 	// maxWait is how long a request waits without such news. It then ends with request.Busy, before its node stops waiting for an
 	// answer and has to call the outcome uncertain.
 	maxWait = 800 * time.Millisecond
-	// maxQueued is how long a request keeps its place if it cannot be told.
+	// maxQueued is how long a request keeps its place if its deadline is unknown. So does a move, because searches wait for it.
 	maxQueued = 3 * time.Second
 	// batchTrips is the number of round trips by which both grow: those of a batch with several fetches.
 	batchTrips = 8
+	// commitTime and commitTrips are what a request needs once its batch is prepared: for the commit, and the ways from and to its node.
+	commitTime, commitTrips = 200 * time.Millisecond, 3
 )
 
-// Patient is a waiter that lets its request wait beyond the timeout while the coordinator makes progress.
+// Patient is a waiter that does not send its request again while the coordinator makes progress.
 type Patient interface {
 	// MovedUp reports such progress. It must not call the coordinator.
 	MovedUp()
 }
 
-// patientOf returns the waiter of a request that may wait without a bound, or nil. A move may not, because searches wait for it.
+// patientOf returns the waiter of a request that is told of progress, or nil.
 func (c *Coordinator) patientOf(p *pending) Patient {
 	if w, ok := p.waiter.(Patient); ok && !p.moves && c.group.Format().Has(format.DividedBatches) {
 		return w
@@ -48,20 +50,58 @@ func (c *Coordinator) tellProgress(list []*pending) {
 	}
 }
 
+// pace holds the two longest of the recent batches. The shorter of them counts, so that a single slow script makes nobody overdue.
+type pace [2]duration
+
+// duration is how long a batch took until it was prepared. It is forgotten at until.
+type duration struct{ took, until time.Duration }
+
+func (d duration) at(now time.Duration) time.Duration {
+	if now >= d.until {
+		return 0
+	}
+	return d.took
+}
+
+func (p *pace) note(d duration, now time.Duration) {
+	if p[0].at(now) < p[1].at(now) {
+		p[0], p[1] = p[1], p[0]
+	}
+	if d.took >= p[1].at(now) {
+		p[1] = d
+	}
+}
+
+func (p *pace) slow(now time.Duration) time.Duration { return min(p[0].at(now), p[1].at(now)) }
+
+// timeNeeded returns how long before its deadline a request has to begin. Under overload all requests begin at that last moment, so too
+// short a time would make all their outcomes uncertain.
+func (c *Coordinator) timeNeeded() time.Duration {
+	return min(2*c.pace.slow(c.node.Now)+c.node.Links.Wait(commitTime, commitTrips), c.timeout/2)
+}
+
 // attendQueue tells the queued requests of progress, and refuses those that have waited too long.
 func (c *Coordinator) attendQueue() {
 	c.tellProgress(c.queue)
-	now := c.node.Now - c.node.Links.Wait(0, batchTrips)
-	var late []*pending
+	now, endsAt := c.node.Now-c.node.Links.Wait(0, batchTrips), c.node.Now+c.timeNeeded()
+	type refusal struct {
+		request *pending
+		why     request.Outcome
+	}
+	var late []refusal
 	c.queue = slices.DeleteFunc(c.queue, func(p *pending) bool {
-		isLate := now >= p.toldAt+maxWait || now >= p.since+maxQueued && c.patientOf(p) == nil
-		if isLate {
-			late = append(late, p)
+		switch {
+		case p.deadline > 0 && p.deadline <= endsAt && !c.group.Knows(p.id): // a stored result needs no batch
+			late = append(late, refusal{p, request.Overdue})
+		case now >= p.toldAt+maxWait, now >= p.since+maxQueued && (p.deadline == 0 || p.moves):
+			late = append(late, refusal{p, request.CoordinatorBehind})
+		default:
+			return false
 		}
-		return isLate
+		return true
 	})
-	for _, p := range late {
-		c.refuse(p, request.CoordinatorBehind)
+	for _, r := range late {
+		c.refuse(r.request, r.why)
 	}
 }
 

@@ -10,7 +10,8 @@ import (
 
 // The writes of clients wait in the backlog of their tablet until the next turn, so that they can share a log entry (merge.go). They wait
 // longer if the tablet has enough to do. A session reads no more while its write waits, so a node that is overloaded slows its clients
-// down instead of failing them. The timeout of a waiting write begins anew whenever the tablet completes another one.
+// down instead of failing them. The timeout of a waiting write begins anew whenever the tablet completes another one, unless
+// it is for the coordinator (progress.go).
 
 const (
 	// The backlog waits while maxAdmitted writes or maxAdmittedBytes are under way to its tablet. The rest of maxInFlight is for the
@@ -30,7 +31,7 @@ type backlog struct {
 	writes     []queuedWrite // oldest first
 	returned   []queuedWrite // parts of merged writes that were not executed; they precede the others
 	bytes      int           // weight of the writes that have left the backlog and not ended
-	progressAt time.Duration // when a write has last ended with replies, or renewed its timeout at the coordinator
+	progressAt time.Duration // when a write has last ended with replies
 	apartUntil time.Duration // no writes are merged before, because the leader has refused a merged one
 	listed     bool          // the route is in Router.backlogged
 }
@@ -42,8 +43,6 @@ type queuedWrite struct {
 	size  int           // of the encoded commands
 	alone bool          // must not be merged
 	way   way
-	// moving is for how long it has moved up at the coordinator, in a merged request that was refused.
-	moving time.Duration
 }
 
 // Enqueue is like Submit for a write of a client, which begins with a later call of Admit.
@@ -123,14 +122,14 @@ func (r *Router) beginWrites(t *route, group []queuedWrite) {
 		req = r.merge(t, group)
 	}
 	req.Deadline = deadline
-	r.submit(req, admission{weight: weightOf(group), merged: len(group) > 1, moving: group[0].moving})
+	r.submit(req, admission{weight: weightOf(group), merged: len(group) > 1, queued: r.now - group[0].since})
 }
 
 // admission describes a write from a backlog, or a merged read.
 type admission struct {
 	weight int
 	merged bool
-	moving time.Duration // for how long it has moved up at the coordinator, also as part of an earlier request
+	queued time.Duration // how long ago it has entered the backlog
 }
 
 // weightOf returns what writes count towards maxAdmittedBytes. Those that wait for further replicas count nothing, because they are
@@ -151,6 +150,9 @@ func weightOf(group []queuedWrite) (n int) {
 func (r *Router) deadlineOf(b *backlog, w *queuedWrite) time.Duration {
 	if w.req.Deadline > 0 {
 		return w.req.Deadline
+	}
+	if w.req.Coordinated {
+		return w.since + r.cfg.Timeout
 	}
 	return max(w.since, b.progressAt-w.spent) + r.cfg.Timeout
 }

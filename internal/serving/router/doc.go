@@ -32,6 +32,6 @@
 // the node for an attempt; route has the knowledge of leaders and replicas; forward has the requests of other nodes;
 // backlog holds the writes that have not begun; merge joins those of several clients, and reads does so for reads;
 // parting separates the writes that wait for locks or go to the coordinator;
-// aside lets others pass the writes that wait for evictions; progress postpones the deadlines of those that wait for a busy coordinator;
+// aside lets others pass the writes that wait for evictions; progress has those that wait for a busy coordinator;
 // sequence numbers the writes; timeouts has the queue of deadlines; leaderless lets requests give up early.
 package router

@@ -72,7 +72,6 @@ type merged struct {
 	router *Router
 	route  *route
 	parts  []queuedWrite
-	moving time.Duration // see admission
 }
 
 func (r *Router) merge(t *route, parts []queuedWrite) *request.Request {
@@ -87,7 +86,7 @@ func (r *Router) merge(t *route, parts []queuedWrite) *request.Request {
 		Tablet: first.Tablet, TabletEnd: first.TabletEnd, Layout: first.Layout, Write: true, GiveUp: first.GiveUp,
 		Coordinated: first.Coordinated, Owner: m, Commands: m.Commands[:0], Used: m.Used[:0],
 	}
-	m.route, m.parts, m.moving = t, append(m.parts[:0], parts...), 0
+	m.route, m.parts = t, append(m.parts[:0], parts...)
 	for i := range parts {
 		m.Commands = append(m.Commands, parts[i].req.Commands...)
 	}
@@ -107,7 +106,7 @@ func (m *merged) Ended(*request.Request) {
 	for _, p := range m.parts {
 		switch n := min(len(p.req.Commands), len(replies)); {
 		case apart:
-			p.req.Deadline, p.moving, p.alone = m.Deadline, m.moving, true
+			p.req.Deadline, p.alone = m.Deadline, true
 			m.putBack(p)
 		case f != nil:
 			p.req.Deadline = m.Deadline

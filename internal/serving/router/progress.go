@@ -1,45 +1,35 @@
 package router
 
-import "time"
+import (
+	"time"
 
-// All nodes send to one coordinator, so its queue can be long although each backlog admits little. While its batches make progress, it
-// regularly answers the waiting requests with request.Accepted. That can renew their timeouts. They are not sent again meanwhile, which would
-// slow the coordinator further.
+	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/redis/request"
+)
 
-// maxCredit bounds what a short wait in the queue adds to the timeout. Clients are advised to wait a second longer than the node.
-const maxCredit = 800 * time.Millisecond
+// All nodes send to one coordinator, so its queue can be long although each backlog admits little. A request to it has one deadline,
+// which nothing postpones: its client would give up first, and send it again. Each attempt tells the coordinator how much time is left, and
+// the coordinator refuses the request once that is too little. Until then it regularly answers with request.Accepted.
 
-// MovedUp implements coordinator.Patient. The timeout grows a little at first, and begins anew once the request has moved up for half
-// of it. A request that has lost more than half in an outage before gets neither: it must end before its client gives up and sends it again.
+// MovedUp implements coordinator.Patient. The request is not sent again meanwhile, which would slow the coordinator further.
 func (q *pendingRequest) MovedUp() {
-	if !q.underWay() {
-		return
-	}
-	r := q.router
-	if q.moving < maxCredit && q.deadline-q.newsAt >= r.cfg.Timeout/2 {
-		q.deadline += min(r.now-q.newsAt, maxCredit-q.moving)
-	}
-	q.moving, q.newsAt = q.moving+r.now-q.newsAt, r.now
-	if m, ok := q.req.Owner.(*merged); ok {
-		m.moving = q.moving
-	}
-	q.movingUntil = r.now + r.attemptTimeout(true, len(q.encoded))
-	if q.moving >= r.cfg.Timeout/2 {
-		q.deadline, q.route.backlog.progressAt = max(q.deadline, r.now+r.cfg.Timeout), r.now
-	}
-	q.req.Deadline = q.deadline // for the requests that take its place
+	q.movingUntil = q.router.now + q.router.attemptTimeout(true, len(q.encoded))
 }
 
-// maxLateRefusals is how often a request that has outlasted its timeout is repeated after a refusal. Without a bound, one that needs a dead
-// tablet could move up in a long queue again and again.
-const maxLateRefusals = 2
-
-// waitedInVain counts a refusal, and reports whether the request has to end with it. Another attempt that the deadline cuts short
-// would make the outcome uncertain.
-func (r *Router) waitedInVain(q *pendingRequest) bool {
-	if q.movingUntil == 0 || r.now < q.begun+r.cfg.Timeout {
-		return false
+// timeLeft returns wire.Request.Left for an attempt at another node.
+func (r *Router) timeLeft(q *pendingRequest) time.Duration {
+	if !q.req.Coordinated || !r.tablets.Format().Has(format.CoordinatorDeadlines) {
+		return 0
 	}
-	q.lateRefusals++
-	return q.lateRefusals > maxLateRefusals || q.deadline < r.now+r.attemptTimeout(true, 0)
+	return max(q.deadline-r.now, time.Millisecond)
+}
+
+// overdue ends a request for which the coordinator has too little time. That is its timeout, also for the rest of its pipeline.
+func (r *Router) overdue(q *pendingRequest) {
+	why := request.Overdue
+	if q.refusal.Kind() == request.Busy {
+		why = q.refusal // the reason for which the time has passed
+	}
+	q.req.Deadline = r.now
+	r.deny(q, r.notApplied(q.route, q.req, why, r.now-q.begun+q.queued))
 }

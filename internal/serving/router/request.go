@@ -44,7 +44,7 @@ type pendingRequest struct {
 	number   uint64 // sequence number of a write
 	encoded  []byte // the commands, once another node has been asked
 	begun    time.Duration
-	deadline time.Duration // when the request ends at the latest, unless it moves up at the coordinator
+	deadline time.Duration // when the request ends at the latest
 	timeouts *timeouts     // those of its kind
 	patience time.Duration // how much longer an answer may take
 	state    state
@@ -60,7 +60,6 @@ type pendingRequest struct {
 	askedReplicas bool // this or an earlier attempt has asked replicas that do not lead
 	// movingUntil is the earliest timeout of the attempt; see progress.go.
 	movingUntil time.Duration
-	newsAt      time.Duration // when the attempt has begun or last moved up, also in state local
 
 	// The pause, in state waiting.
 	since, until time.Duration
@@ -74,7 +73,6 @@ type pendingRequest struct {
 	refuser       ident.NodeID // the node that has just refused, so another one is asked next
 	named         int          // how many times in a row a leader that a refusal named was asked at once
 	rotation      int          // how many nodes were chosen without a known leader
-	lateRefusals  int          // refusals after its timeout; see progress.go
 }
 
 // underWay reports whether a node has the request and has not answered.
@@ -105,7 +103,7 @@ func checkSize(size int) *request.Failure {
 
 // try starts an attempt: at this node if it leads the tablet, otherwise at the most likely leader.
 func (r *Router) try(q *pendingRequest) {
-	q.state, q.forward, q.newsAt = choosing, false, r.now
+	q.state, q.forward = choosing, false
 	if q.isMergedRead() && q.attempt+q.pauses > 0 {
 		r.finish(q, nil, refusedMerge)
 		return
@@ -154,7 +152,7 @@ func (r *Router) serveHere(q *pendingRequest) request.Outcome {
 
 // attemptHere returns the request as this node's replica takes it.
 func (r *Router) attemptHere(q *pendingRequest) tablet.Request {
-	return tablet.Request{Commands: q.req.Commands, Waiter: q, Known: q.req.Known(), From: r.cfg.Self, ID: r.requestID(q), Copies: q.req.Copies}
+	return tablet.Request{Commands: q.req.Commands, Waiter: q, Known: q.req.Known(), From: r.cfg.Self, ID: r.requestID(q), Copies: q.req.Copies, Deadline: q.deadline}
 }
 
 // send sends the request to a node.
@@ -174,7 +172,7 @@ func (r *Router) send(q *pendingRequest, to ident.NodeID) {
 	id := r.requestID(q)
 	r.out.Add(to, false, &wire.Request{
 		ID: q.id, Tablet: q.route.tablet, Known: q.req.Known(), Write: q.req.Write, Forward: q.forward, Copies: q.req.Copies, Yields: q.yields(),
-		Boot: id.Boot, Number: id.Number, Low: id.Low, Quorum: q.quorum, Replicas: q.req.Level.Replicas, Commands: q.encoded,
+		Boot: id.Boot, Number: id.Number, Low: id.Low, Quorum: q.quorum, Replicas: q.req.Level.Replicas, Left: r.timeLeft(q), Commands: q.encoded,
 	})
 }
 
@@ -304,6 +302,10 @@ func (r *Router) attemptFailed(q *pendingRequest, m *wire.Response) {
 		r.finish(q, nil, refusedMerge)
 		return
 	}
+	if m.Outcome == request.Busy && request.BusyFor(m.Text) == request.Overdue {
+		r.overdue(q)
+		return
+	}
 	if m.Outcome == request.Busy && q.yields() && len(q.req.Commands) > 1 {
 		r.finish(q, nil, refusedMerge)
 		return
@@ -314,10 +316,6 @@ func (r *Router) attemptFailed(q *pendingRequest, m *wire.Response) {
 	}
 	if m.Outcome == request.Busy && q.merged && !q.maybeExecuted && request.BusyFor(m.Text) != request.CoordinatorBehind {
 		r.finish(q, nil, refusedMerge)
-		return
-	}
-	if m.Outcome == request.Busy && r.waitedInVain(q) {
-		r.deny(q, r.notApplied(q.route, q.req, request.BusyFor(m.Text), r.now-q.begun))
 		return
 	}
 	switch m.Outcome {

@@ -232,11 +232,7 @@ func (r *Router) Expire() {
 
 func (r *Router) expire(t *timeouts) {
 	for w, ok := t.deadlines.due(r.now); ok; w, ok = t.deadlines.due(r.now) {
-		if w.at = w.request.deadline; r.now < w.at {
-			t.deadlines.push(w) // it has moved up at the coordinator
-		} else {
-			r.timedOut(w.request)
-		}
+		r.timedOut(w.request)
 	}
 }
 
