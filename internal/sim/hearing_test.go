@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/serving/blocking"
 	"github.com/quorddb/quord/internal/serving/fanout"
 )
@@ -42,36 +43,94 @@ func takeWith(taker *blocking.Taker, m *Machine, timeout time.Duration, line str
 	return m.w.now - begun, err
 }
 
-// A worker that polls must not take an outage for an idle queue, whether its node has led the tablet or not.
-func TestAPopReportsAnOutage(t *testing.T) {
-	for i := range 4 {
-		w := threeNodes(t, 1, 1)
-		survivor := w.machines[(w.Leader(0).index+i%2)%3]
-		for _, m := range w.machines {
-			if m != survivor {
-				m.Kill()
+// isolate cuts a node off from the others, and returns one of these. The node has led tablet 0 if led is set.
+func isolate(w *World, led bool) (alone, other *Machine) {
+	alone = w.Leader(0)
+	if !led {
+		alone = w.machines[(alone.index+1)%3]
+	}
+	w.Split(alone)
+	w.Run(3 * sec)
+	return alone, w.machines[(alone.index+1)%3]
+}
+
+// Celery's worker ends at an error, and a null would let a worker take an outage for an idle queue. So a command outlasts the outage.
+func TestACommandWaitsForALeader(t *testing.T) {
+	for i, row := range []struct {
+		tablets int
+		line    string
+		write   []string
+	}{
+		{1, "BRPOP q 1", []string{"RPUSH", "q", "job"}},
+		{1, "BRPOP q 1", nil},
+		{4, "BRPOP q b d q2 q3 1", []string{"RPUSH", "q", "job"}},
+		{4, "BRPOP q b d q2 q3 1", nil},
+		{1, "XREAD BLOCK 1000 STREAMS s $", nil},
+	} {
+		for _, busy := range []bool{false, true} {
+			w := threeNodes(t, uint64(i), row.tablets)
+			alone, other := isolate(w, busy == (i%2 == 0))
+			want := blocking.ErrTimeout
+			if row.write != nil {
+				want = nil
+				w.after(5*sec, func() { other.Ask(row.write...) })
 			}
-		}
-		if i >= 2 {
-			w.Run(time.Minute)
-		}
-		for nulls := 0; i < 2 && nulls < 2; nulls++ {
-			if took, err := takeWith(new(blocking.Taker), survivor, 1500*ms, "BRPOP q 1.5"); !errors.Is(err, blocking.ErrTimeout) || took > 1600*ms {
-				t.Errorf("case %d: early in the outage, a pop ends after %v with %v", i, took, err)
+			w.after(15*sec, w.Heal)
+			if took, err := takeWith(&blocking.Taker{ServedAtOnce: busy}, alone, sec, row.line); !errors.Is(err, want) || took < 15*sec || took > 19*sec {
+				t.Errorf("%s, tried first: %t, ends after %v with %v, want %v", row.line, busy, took, err, want)
 			}
-		}
-		if took, err := takeWith(new(blocking.Taker), survivor, 2*sec, "BRPOP q 2"); !strings.HasPrefix(fmt.Sprint(err), "CLUSTERDOWN") || took > 2*sec {
-			t.Errorf("case %d: late in the outage, a pop ends after %v with %v", i, took, err)
 		}
 	}
 }
 
-// A leader that is cut off does not learn of new jobs, so its clients must not go on waiting there.
-func TestAPopLeavesALeaderWithoutMajority(t *testing.T) {
+// leavingHost is the host of a client that goes away at a certain time.
+type leavingHost struct {
+	fanout.Host
+	at time.Duration
+}
+
+func (h leavingHost) Gone() bool { return h.Now() >= h.at }
+
+func (h leavingHost) Wait(until time.Duration) error {
+	if err := h.Host.Wait(until); err != nil || !h.Gone() {
+		return err
+	}
+	return fanout.ErrGone
+}
+
+// A worker with a socket timeout gives up in an outage. Its pop must not take a job when the leader is back.
+func TestThePopOfAClientThatHasGoneTakesNothing(t *testing.T) {
+	for i := range 4 {
+		w := threeNodes(t, 1, 1)
+		replyOf(w, w.machines[0].Ask("RPUSH", "q", "job"))
+		alone, other := isolate(w, i < 2)
+		w.after(400*ms, w.Heal)
+		args := strings.Fields("BRPOP q 0")
+		replyOf(w, alone.call(new(Call), args, func(client *fanout.Client) ([]byte, error) {
+			client.Database, client.Host = DatabaseOf("q"), leavingHost{client.Host, client.Now() + 300*ms}
+			return (&blocking.Taker{ServedAtOnce: i%2 == 0}).Take(client, plainSession{}, toBytes(args), 0)
+		}))
+		w.Run(10 * sec)
+		if got := replyOf(w, other.Ask("LLEN", "q")); got != ":1\r\n" {
+			t.Errorf("case %d: the length of the queue is %q", i, got)
+		}
+	}
+}
+
+// A leader that is cut off does not learn of new jobs. A client of Redis Cluster can go to another node, if it gets an error.
+func TestAClusterAwarePopLeavesALeaderWithoutMajority(t *testing.T) {
 	w := threeNodes(t, 1, 1)
-	leader := w.Leader(0)
+	leader, args := w.Leader(0), strings.Fields("BRPOP q 0")
 	w.after(sec, func() { w.Split(leader) })
-	if took, err := takeWith(new(blocking.Taker), leader, 0, "BRPOP q 0"); !strings.HasPrefix(fmt.Sprint(err), "CLUSTERDOWN") || took < 5*sec || took > 7*sec {
+	var err error
+	pop := leader.call(new(Call), args, func(client *fanout.Client) (reply []byte, _ error) {
+		client.Shard = func() []slot.Range { return nil }
+		reply, err = new(blocking.Taker).Take(client, plainSession{}, toBytes(args), 0)
+		return reply, nil
+	})
+	begun := w.now
+	replyOf(w, pop)
+	if took := w.now - begun; !strings.HasPrefix(fmt.Sprint(err), "CLUSTERDOWN") || took < 5*sec || took > 7*sec {
 		t.Errorf("the pop ends after %v with %v", took, err)
 	}
 }

@@ -4,6 +4,9 @@
 // Then it makes another attempt. Each attempt is a request of its own, so a client that waits holds neither memory nor a place in a log.
 // A leader promises each element to the client that has waited longest. A client that does not take it declines the promise.
 //
+// Without a leader, a command waits beyond its timeout, as at a paused Redis. An error would end some workers, and a null would hide the
+// outage. Only a cluster-aware client gets an error, because it can go to another node.
+//
 // Concurrency: A Taker belongs to one connection. The answers to its questions come from any goroutine, also after the command has ended.
 // The package is pure.
 package blocking
@@ -31,6 +34,9 @@ const (
 	// firstAnswer is how long a command waits for the first answer of the leader, even if its timeout is shorter. The client
 	// would otherwise get nothing though there is data.
 	firstAnswer = time.Second
+	// searchFor is how long a question looks for a leader before the command learns that there is none. It is less than firstAnswer.
+	// After its timeout, a command asks the next leader to wait as long.
+	searchFor = 500 * time.Millisecond
 	// soon is the time within which a command has hardly waited. The next one of the client probably will not, either, so it is
 	// tried at once. The way to a far leader comes on top; it is about half the time of an attempt.
 	soon = 2 * time.Millisecond
@@ -40,6 +46,9 @@ const (
 
 // ErrTimeout is returned when no data has come in time. A fanout.Host returns it from Wait to end a command as its timeout would.
 var ErrTimeout = errors.New("blocking: the timeout has passed")
+
+// errNoLeader is the result of an attempt that was not executed, and has to wait for a leader.
+var errNoLeader = errors.New("blocking: no leader has answered")
 
 // Session is the connection of a command that waits.
 type Session interface {
@@ -85,7 +94,7 @@ func (w *Taker) Take(c *fanout.Client, s Session, args [][]byte, timeout time.Du
 	t := take{Client: c, session: s, cmd: c.Command(args), since: c.Now(), asked: questions{host: c.Host}}
 	t.until = deadline(t.since, timeout)
 	if stream.WantsLastIDs(args) {
-		reply, err := t.attempt(c.Command(stream.LastIDs(args)), false)
+		reply, err := t.lastIDs()
 		if err != nil {
 			return nil, err
 		}
@@ -104,6 +113,8 @@ func (w *Taker) Take(c *fanout.Client, s Session, args [][]byte, timeout time.Du
 		reply, err = t.withAdded(reply, err)
 		t.asked.leave()
 		switch {
+		case errors.Is(err, errNoLeader):
+			t.asked.missed = true
 		case err != nil:
 			return nil, err
 		case !eval.IsNothing(reply):
@@ -114,6 +125,32 @@ func (w *Taker) Take(c *fanout.Client, s Session, args [][]byte, timeout time.Du
 			return nil, ErrTimeout
 		}
 	}
+}
+
+// lastIDs reads the IDs for which $ stands in an XREAD.
+func (t *take) lastIDs() ([]byte, error) {
+	read := t.Command(stream.LastIDs(t.cmd.Args))
+	for {
+		reply, err := t.attempt(read, false)
+		if !errors.Is(err, errNoLeader) {
+			return reply, err
+		}
+		if err := t.reportOutage(); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// reportOutage returns nil at once, unless the client is cluster-aware. Then it waits for the leader of the command's first key like
+// any read, and returns the failure of that.
+func (t *take) reportOutage() error {
+	if t.Shard == nil {
+		return nil
+	}
+	_, err := fanout.Reply(fanout.AimOne(t.Host, func(slots *slot.Map) *request.Request {
+		return t.request(slots, t.Command([][]byte{[]byte("EXISTS"), t.cmd.Spec.Keys(t.cmd.Args)[0]}))
+	}))
+	return err
 }
 
 // withAdded replaces the result of an XREAD if a leader has told of an entry that has gone since.
@@ -158,24 +195,37 @@ func (t *take) takeData(first bool) (reply []byte, direct bool, err error) {
 // attempt executes a command on the tablet of its keys, or at the coordinator. yields is that of the request.Request.
 func (t *take) attempt(cmd request.Command, yields bool) ([]byte, error) {
 	r := fanout.AimOne(t.Host, func(slots *slot.Map) *request.Request {
-		var r *request.Request
-		switch tablet, one := pipeline.TabletOf(slots, cmd); {
-		case one && !pipeline.Moving(slots, &cmd):
-			r = fanout.AboutKeys(slots, tablet, cmd.Spec.IsWrite(), cmd)
-			r.Yields = yields
-		case t.Rules().Coordinator:
-			r = fanout.Coordinated(slots, cmd)
-		default:
-			return nil
+		r := t.request(slots, cmd)
+		if r != nil {
+			r.Yields, r.GiveUp = yields && !r.Coordinated, pipeline.PopGiveUp
+			t.session.BeforeAttempt(r)
 		}
-		t.session.BeforeAttempt(r)
 		return r
 	})
 	if r == nil {
 		return nil, fanout.Refusal(pipeline.CrossSlot)
 	}
 	t.session.AfterAttempt(r)
-	return fanout.Reply(r)
+	reply, err := fanout.Reply(r)
+	var f *request.Failure
+	switch timedOut := r.Deadline > 0 && t.Now() >= r.Deadline; {
+	case !errors.As(err, &f), f != request.NoLeader && (!timedOut || f.Outcome.Uncertain() || t.Shard != nil):
+		return reply, err
+	case t.Gone():
+		return nil, fanout.ErrGone
+	}
+	return nil, errNoLeader
+}
+
+// request returns the request for a command, or nil if its keys lie in several tablets and there is no coordinator.
+func (t *take) request(slots *slot.Map, cmd request.Command) *request.Request {
+	switch tablet, one := pipeline.TabletOf(slots, cmd); {
+	case one && !pipeline.Moving(slots, &cmd):
+		return fanout.AboutKeys(slots, tablet, cmd.Spec.IsWrite(), cmd)
+	case t.Rules().Coordinator:
+		return fanout.Coordinated(slots, cmd)
+	}
+	return nil
 }
 
 // awaitData returns nil when the command will probably find data.
@@ -193,10 +243,20 @@ func (t *take) awaitData() error {
 		now := t.Now()
 		left, waited := min(askAgain, t.until-now), now-t.since
 		answered, try := asked.count()
-		wake := now + max(left, firstAnswer-waited)
+		wake, searching := now+max(left, firstAnswer-waited), asked.searching()
+		if searching && left <= 0 {
+			wake = now + lookAgain
+		}
 		switch {
 		case try:
-			return asked.outage()
+			return nil
+		case asked.leaderless() && t.Shard != nil:
+			asked.leave()
+			if err := t.reportOutage(); err != nil {
+				return err
+			}
+			asked.missed = true
+			continue
 		case pipeline.Moving(t.Slots(), &t.cmd):
 			asked.leave()
 			if restUntil == 0 {
@@ -207,11 +267,14 @@ func (t *take) awaitData() error {
 				return nil
 			}
 			wake = restUntil
-		case left <= 0 && (waited >= firstAnswer || answered > 0 && answered == len(asked.list) && t.visit.open.Load() == 0):
+		case left <= 0 && !searching && (waited >= firstAnswer || answered > 0 && answered == len(asked.list) && t.visit.open.Load() == 0):
 			return ErrTimeout
-		case len(asked.list) == 0 || answered > 0 && left > 0:
+		case len(asked.list) == 0 || answered > 0 && (left > 0 || searching):
 			if !asked.before { // the leader reports a key of another type only to a client that has not waited
 				waited, asked.before = 0, true
+			}
+			if searching {
+				left = max(left, searchFor)
 			}
 			if !asked.ask(t.Command(t.cmd.Spec.Blocking.Condition(t.cmd.Args, max(left, 0)+time.Millisecond, waited))) {
 				return nil // the command itself reports the error

@@ -17,12 +17,15 @@ type questions struct {
 	host   fanout.Host
 	list   []*question
 	before bool // the command has asked before
+	missed bool // its latest attempt has found no leader, and it has not asked since
 }
 
 // question is a condition on its way to the leader of a tablet. The session may stop waiting for the answer.
 type question struct {
 	request.Request
 	host fanout.Host
+	// again is set if the question or the attempt before it has found no leader.
+	again bool
 	// left is set when the session has stopped waiting.
 	answered, left, declined atomic.Bool
 }
@@ -41,20 +44,23 @@ func (qs *questions) ask(condition request.Command) bool {
 	outdated := func(q *question) bool {
 		return q.TabletEnd != slots.Range(q.Tablet).End || q.Layout != slots.Layout().Number()
 	}
+	again := qs.missed
+	qs.missed = false
 	if len(parts) != len(qs.list) || slices.ContainsFunc(qs.list, outdated) {
 		qs.leave()
 		qs.list = make([]*question, len(parts))
 	}
 	var submit []*request.Request
 	for i, part := range parts {
-		if old := qs.list[i]; old != nil && (!old.answered.Load() || old.holds()) {
+		old := qs.list[i]
+		if old != nil && (!old.answered.Load() || old.holds()) {
 			continue
 		}
 		if len(parts) > 1 {
 			part.Condition.Args = eval.WithTicket(part.Condition.Args, newTicket(qs.host))
 		}
-		q := &question{Request: *fanout.AboutKeys(slots, part.Tablet, false, part.Condition), host: qs.host}
-		q.Owner, qs.list[i], submit = q, q, append(submit, &q.Request)
+		q := &question{Request: *fanout.AboutKeys(slots, part.Tablet, false, part.Condition), host: qs.host, again: again || old != nil && old.leaderless()}
+		q.Owner, q.GiveUp, qs.list[i], submit = q, searchFor, q, append(submit, &q.Request)
 	}
 	qs.host.Submit(submit)
 	return true
@@ -75,19 +81,12 @@ func (qs *questions) count() (answered int, try bool) {
 	return answered, try
 }
 
-// outage returns the failure of a question that has found no leader, unless another leader has told of data. An attempt would only wait for
-// that leader once more.
-func (qs *questions) outage() (err error) {
-	for _, q := range qs.list {
-		switch {
-		case q.told():
-			return nil
-		case !q.answered.Load() || q.Failure == nil || q.Failure == request.NoLeader:
-		case q.Failure.Outcome == request.NoMajority || q.Failure.Outcome == request.NotLeader:
-			err = q.Failure
-		}
-	}
-	return err
+// leaderless reports whether a question has found no leader.
+func (qs *questions) leaderless() bool { return slices.ContainsFunc(qs.list, (*question).leaderless) }
+
+// searching reports whether a tablet has had no leader, and none has answered since.
+func (qs *questions) searching() bool {
+	return qs.missed || slices.ContainsFunc(qs.list, func(q *question) bool { return q.again && !q.answered.Load() || q.leaderless() })
 }
 
 // toldOfFirst reports whether the leader of the first key has told of data.
@@ -127,11 +126,13 @@ func (q *question) Ended(*request.Request) {
 	}
 }
 
-// holds reports whether the command should be tried, once the question is answered. A failure also means that: the command
-// reports it, if it persists.
+// holds reports whether the command should be tried, once the question is answered. A failure other than the lack of a leader also
+// means that: the command reports it, if it persists.
 func (q *question) holds() bool {
-	return q.Failure != nil || len(q.Replies) != 1 || string(q.Replies[0]) != ":0\r\n"
+	return !q.leaderless() && (q.Failure != nil || len(q.Replies) != 1 || string(q.Replies[0]) != ":0\r\n")
 }
+
+func (q *question) leaderless() bool { return q.answered.Load() && q.Failure == request.NoLeader }
 
 // told reports whether the leader has told of data.
 func (q *question) told() bool { return q.answered.Load() && q.Failure == nil && q.holds() }

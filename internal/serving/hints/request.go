@@ -152,7 +152,7 @@ func (j *job) route(mayGiveUp bool) {
 // Ended implements request.Owner.
 func (j *job) Ended(routed *request.Request) {
 	h, r := j.all, j.req
-	if routed.Failure != request.NoLeader {
+	if routed.Failure != request.NoLeader || r.GiveUp > 0 {
 		r.Deadline, r.Origin, r.Values, r.ByQuorum, r.Used = routed.Deadline, routed.Origin, routed.Values, routed.ByQuorum, routed.Used
 		r.End(routed.Replies, routed.Failure)
 		return

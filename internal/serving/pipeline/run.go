@@ -214,7 +214,7 @@ func (r *Run) clear() {
 	r.commands, r.request.Commands, r.answers, r.values, r.supply = r.commands[:0], nil, nil, nil, nil
 	r.bytes, r.alone, r.sought, r.cuts = 0, false, false, nil
 	r.follows, r.anywhere, r.looks, r.limit, r.request.Yields = false, false, false, 0, false
-	r.request.Spread = false
+	r.request.Spread, r.request.GiveUp = false, 0
 	r.encloses, r.behind, r.enclosable = false, nil, r.enclosable[:0]
 	for i := range r.own {
 		if cap(r.own[i]) > LongReply {

@@ -2,6 +2,7 @@ package pipeline
 
 import (
 	"slices"
+	"time"
 
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -10,6 +11,10 @@ import (
 // A write that waits for data, such as BLPOP, often finds some at once. With Rules.Tries it can share a log entry with the writes around
 // it. The whole plan is then a try: one request to one tablet, which ends at the first such command that finds nothing. The plan gives up
 // that command and all later ones. The host begins with them anew, and this time the command waits (package blocking).
+
+// PopGiveUp is request.Request.GiveUp for an attempt to take data. The router does not see clients go, so a command waits for a leader in
+// package blocking. Otherwise it could take a job for a worker that has long given up.
+const PopGiveUp = 50 * time.Millisecond
 
 // Fits reports whether the plan would be a valid try after Add of a command.
 func (p *Plan) Fits(cmd *request.Command, size int, o Options) bool {
@@ -35,7 +40,7 @@ func (p *Plan) isPlainWrite(cmd *request.Command) bool {
 }
 
 // Try makes the plan a try. The host has added a command that waits for data and Fits, and adds no more commands that do not fit.
-func (p *Plan) Try() { p.runs[0].request.Yields = true }
+func (p *Plan) Try() { p.runs[0].request.Yields, p.runs[0].request.GiveUp = true, PopGiveUp }
 
 // Tries reports whether the plan is a try.
 func (p *Plan) Tries() bool { return p.used > 0 && p.runs[0].request.Yields }
@@ -53,7 +58,7 @@ func (p *Plan) endTry(r *Run) (left bool) {
 	case f == nil:
 	case q.Deadline > 0 && p.host.Now() >= q.Deadline:
 		return true
-	case f.Outcome == request.Busy, f.Outcome == request.Moved, isAnswer(f.Outcome): // a pop alone works when LPUSH gets OOM
+	case f == request.NoLeader, f.Outcome == request.Busy, f.Outcome == request.Moved, isAnswer(f.Outcome): // a pop alone works when LPUSH gets OOM
 		n = 0
 		p.conn.waitedFor(q)
 	default:

@@ -76,6 +76,7 @@ func TestATryGivesUpWhatWasNotExecuted(t *testing.T) {
 		"the entry is full":        {replies: []string{"_\r\n"}, left: 1},
 		"others have waited":       {failure: failure(request.Busy)},
 		"a split":                  {failure: failure(request.Moved)},
+		"no leader":                {failure: request.NoLeader},
 		"no memory":                {failure: failure(request.OutOfMemory)},
 		"busy until the timeout":   {failure: failure(request.Busy), late: true, left: 3},
 		"it may have been applied": {failure: failure(request.Unknown), left: 3},

@@ -3,15 +3,16 @@ package router
 import (
 	"time"
 
+	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/redis/request"
 )
 
-// A request on keys that are always writable gives up early, so that package hints can answer it. Only refusals and the lack of a node
-// to ask count as time without a leader. A leader that is busy or slow is a leader.
+// A request on keys that are always writable gives up early, so that package hints can answer it. So does a command that waits
+// for data, because its client may go meanwhile. Only refusals and the lack of a node to ask count as time without a leader.
+// A leader that is busy or slow is a leader.
 
 // noLeader notes that an attempt has found no leader.
 func (q *pendingRequest) noLeader() {
-	q.router.noteOutage(q.route)
 	if !q.leaderless {
 		q.leaderless, q.leaderlessAt = true, q.router.now
 	}
@@ -53,10 +54,10 @@ func (r *Router) giveUpQueued() {
 	})
 }
 
-// noteRefusal notes what a refusal says about the leader.
-func (q *pendingRequest) noteRefusal(o request.Outcome) {
-	if o == request.Busy {
-		q.leaderless, q.route.outage = false, outage{}
+// noteRefusal notes what a refusal says about the leader. The coordinator tells of the leaders of other tablets.
+func (q *pendingRequest) noteRefusal(m *wire.Response) {
+	if m.Outcome == request.Busy && (q.req.GiveUp == 0 || request.BusyFor(m.Text) != request.TabletUnavailable) {
+		q.leaderless = false
 		return
 	}
 	q.noLeader()

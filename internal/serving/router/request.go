@@ -404,9 +404,6 @@ func (r *Router) finish(q *pendingRequest, replies [][]byte, f *request.Failure)
 			q.route.backlog.progressAt = r.now
 		}
 	}
-	if f == nil && !q.askedReplicas && (q.patience == 0 || !r.LacksMajority(q.route.tablet)) {
-		q.route.outage = outage{}
-	}
 	req := q.req
 	if req.Coordinated && f == nil {
 		replies = r.takePositions(req, replies)

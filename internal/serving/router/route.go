@@ -11,7 +11,6 @@ import (
 type route struct {
 	gathered gathered
 	tablet   uint32
-	outage   outage
 
 	// Hints, with the epochs of the descriptors from which they came.
 	leader        ident.NodeID
@@ -87,7 +86,7 @@ func (r *Router) Observe(number uint32) {
 	}
 	t.ownLeader = replica.Leader
 	if !replica.Leader.IsZero() {
-		t.leaderChangedAt, t.outage = r.now, outage{}
+		t.leaderChangedAt = r.now
 	}
 }
 

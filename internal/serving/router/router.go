@@ -245,8 +245,6 @@ func (r *Router) endWaits() {
 		case q.state == ended:
 		case q.givesUp():
 			r.finish(q, nil, request.NoLeader)
-		case q.inOutage():
-			r.finish(q, nil, r.notApplied(q.route, q.req, q.refusal, r.cfg.Timeout))
 		case q.until > r.now && q.route.leaderChangedAt <= q.since:
 			r.waiting = append(r.waiting, q)
 		default:
@@ -270,7 +268,6 @@ func (r *Router) NodeDown(node ident.NodeID) {
 	}
 	for _, t := range r.routes {
 		t.drop(node)
-		r.noteLoss(t, node)
 	}
 	r.dropForwarded(node)
 }

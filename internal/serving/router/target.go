@@ -15,7 +15,7 @@ const maxNamed = 3
 // refused handles a refusal after which another attempt makes sense. The attempt was certainly not executed.
 func (r *Router) refused(q *pendingRequest, m *wire.Response) {
 	q.refusal = m.Outcome
-	q.noteRefusal(m.Outcome)
+	q.noteRefusal(m)
 	if q.quorum && m.Outcome == request.NotLeader {
 		q.route.update(m.Leader, m.Epoch, nil)
 		r.try(q)

@@ -121,13 +121,13 @@ func (w *Waits) Await(t uint32, r *tablet.Request, limit, waited time.Duration) 
 		w.reply(q, 0, request.Done)
 		return request.Accepted
 	}
+	if w.cutOff(q) {
+		return request.NoMajority
+	}
 	ready, o := w.check(q)
 	if ready > w.promised(q.claim) || o != request.Done {
 		w.reply(q, ready, o)
 		return request.Accepted
-	}
-	if w.cutOff(q) {
-		return request.NoMajority
 	}
 	q.remember()
 	for _, k := range q.claim.keys {
