@@ -98,6 +98,8 @@ type DraftConfig struct {
 	Role role.Role
 	// MaxWork ends a command with an internal error after so much work; 0 means no limit.
 	MaxWork int
+	// Hear, if not nil, is that of a command.Listener.
+	Hear func(reply []byte)
 }
 
 const (
@@ -597,6 +599,13 @@ func (v *draftView) Clear() {
 func (v *draftView) Swap(a, b uint8) {
 	v.draft.cfg.Source.UseAll()
 	v.writeView.Swap(a, b)
+}
+
+// Hear implements command.Listener.
+func (v *draftView) Hear(reply []byte) {
+	if hear := v.draft.cfg.Hear; hear != nil {
+		hear(reply)
+	}
 }
 
 // Script implements eval.View.

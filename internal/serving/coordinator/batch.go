@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// After maxPasses passes, the commands before the first wrong guess go on alone.
+	// After maxPasses passes, or a quarter of the timeout, the commands before the first wrong guess go on alone.
 	maxPasses = 8
 	// All passes of one command may take the work of so many scripts.
 	scriptsPerCommand = 4
@@ -54,10 +54,10 @@ type batch struct {
 	shares *shares
 	events statemachine.Events // of all commands, once they are evaluated
 
-	calls       []*call // that the phase waits for
-	asked       []*part // the tablets that may have a reservation or locks
-	passes      int
-	scriptLimit int // in milliseconds
+	calls       []*call       // that the phase waits for
+	asked       []*part       // the tablets that may have a reservation or locks
+	scriptLimit int           // in milliseconds
+	passAt      time.Duration // when the latest pass began
 	begunAt     time.Duration
 	renewedAt   time.Duration
 	// commit is the encoded statemachine.Commit, and committed holds its results.
@@ -88,7 +88,7 @@ func (c *Coordinator) begin() {
 	if c.retry.whole || b.data.all {
 		b.reserve = txn.Whole
 	}
-	cfg.Source = b.data
+	cfg.Source, cfg.Hear = b.data, b.data.heard.hear
 	b.format, c.retry.format = cmp.Or(c.retry.format, c.group.Format()), 0
 	for _, p := range b.requests { // a later command waits until all its tablets have followed the raise
 		b.format = max(b.format, statemachine.Needs(p.commands))
@@ -214,12 +214,14 @@ func (b *batch) fetched() {
 		b.confirmed = b.data.firstWrong(b.incomplete)
 	}
 	tooLarge, tooSlow := b.data.bytes > b.data.maxBytes, b.passes >= maxPasses && time.Duration(b.work) > scriptsPerCommand*time.Duration(b.scriptLimit)*time.Millisecond
+	now := b.c.node.Now
+	enough := b.passes >= maxPasses || tooLarge || b.passes > 0 && now >= b.begunAt+b.c.timeout/4
 	switch {
-	case b.passes > 0 && b.confirmed == b.evaluated, (b.passes >= maxPasses || tooLarge) && b.executed() > 0:
+	case b.passes > 0 && b.confirmed == b.evaluated, enough && b.executed() > 0:
 		b.decide()
 		b.shed()
 		return
-	case (b.passes >= maxPasses || tooLarge) && len(b.items) > b.confirmed+1:
+	case enough && len(b.items) > b.confirmed+1:
 		b.cut(b.confirmed + 1)
 		b.work = 0
 		if tooLarge {
@@ -232,8 +234,12 @@ func (b *batch) fetched() {
 	case tooSlow:
 		b.items[b.confirmed].problem = fmt.Sprintf("ERR the command has no effect, because its keys are in several tablets and it finds them one after the other: "+
 			"more than %d times the work of %d ms (CONFIG SET %s)", scriptsPerCommand, b.scriptLimit, command.ScriptTimeLimit)
+	case b.holdsUpOthers():
+		b.items[b.confirmed].problem = fmt.Sprintf("ERR the command has no effect, because its keys are in several tablets and it finds them one after the other: "+
+			"%d runs have used up the time that it has of --request-timeout. Declare its keys, or keep them in one slot", b.passes)
+		b.begunAt = now // it says nothing about the pace of other batches
 	}
-	b.phase = evaluating
+	b.phase, b.passAt = evaluating, now
 	b.passes++
 	b.c.stats.Passes++
 	if !b.heavy() {
@@ -247,6 +253,17 @@ func (b *batch) fetched() {
 			b.c.work = true
 		}
 	})
+}
+
+// holdsUpOthers reports whether the only command of the batch has to end, because another pass would let the requests time out that wait
+// for the coordinator or for the reserved keys. So it has if its own client has stopped waiting. A batch that has done little is not to blame.
+func (b *batch) holdsUpOthers() bool {
+	if b.passes < maxPasses && b.work <= maxWork || len(b.items) > b.confirmed+1 {
+		return false
+	}
+	it, now := &b.items[b.confirmed], b.c.node.Now
+	late := now+(now-b.passAt) >= b.begunAt+b.c.timeout*3/4 || it.request.deadline > 0 && now >= it.request.deadline
+	return late && !it.request.moves && it.command.UsesOtherKeys()
 }
 
 // shed frees the data of a large batch whose changes are encoded. The replicas on this node are about to need as much memory.

@@ -39,7 +39,7 @@
 // The files: coordinator has the events and the queue; waiting the order and the limits of a long queue;
 // selection the requests of the next batch; division and shares a divided batch;
 // batch the steps up to the evaluation, and commit the rest; evaluation the passes;
-// fetched the data of a batch, pages that of one collection, and watched that of watched keys;
+// fetched the data of a batch, pages that of one collection, and watched that of watched keys; lookahead the keys that a script will need;
 // cache the pages that outlive a batch; calls the requests to tablets
 // and their silence; holds the turns of searches and moves; reply the way back to the client; stats the counts for operators.
 //

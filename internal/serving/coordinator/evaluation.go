@@ -27,11 +27,12 @@ const (
 
 // evaluation evaluates the commands of a batch in passes.
 type evaluation struct {
-	items []item
-	marks []statemachine.Mark // the state of the draft before each item
-	data  *fetched
-	draft *statemachine.Draft
-	seed  uint64
+	items  []item
+	marks  []statemachine.Mark // the state of the draft before each item
+	data   *fetched
+	draft  *statemachine.Draft
+	seed   uint64
+	passes int
 	// work is that of all passes since the batch began, or was cut to its first command.
 	work int
 
@@ -177,7 +178,13 @@ func (e *evaluation) evaluate(i int) (complete bool) {
 		return true
 	}
 	*u = usage{item: i}
+	e.data.heard = heard{on: i == e.confirmed && e.passes >= aheadFrom}
+	guesses := len(e.data.guesses)
 	reply, complete := e.draft.Evaluate(it.command, at)
+	if e.data.heard.on && len(e.data.guesses) > guesses {
+		e.data.lookAhead(&e.data.guesses[guesses], it.command.Args)
+	}
+	e.data.heard = heard{}
 	it.work = e.draft.Work()
 	e.needsAll = u.needsAll && !e.data.all && len(e.data.silent) == 0
 	switch memory := e.draft.Memory(); {

@@ -56,6 +56,9 @@ type fetched struct {
 	// maxBytes bounds the data that is fetched for the batch, and then again for its first command alone.
 	maxBytes int
 
+	// ahead is about the size of the data that was fetched ahead and is not used yet.
+	ahead int
+
 	// usedAll is set once a command has used all tablets, and scanned once one has depended on all keys.
 	usedAll, scanned bool
 
@@ -63,6 +66,7 @@ type fetched struct {
 	guesses []guess
 	wanted  map[txn.Want]struct{}
 	command usage
+	heard   heard
 }
 
 // part is the share of one tablet in a batch.
@@ -99,6 +103,8 @@ type keyData struct {
 	// used is set once a command has used the key, and watched once one has used its version.
 	used, watched bool
 	findings      *findings // nil unless the key is watched with a token
+	// ahead is its share of fetched.ahead. A value of up to longerThan bytes was wanted ahead.
+	ahead, longerThan int
 	contents
 }
 
@@ -133,6 +139,7 @@ type guess struct {
 	version  bool
 	finding  bool // the command lacked a watch.Finding, so the guess is wrong
 	contents *contents
+	owner    *keyData // of the contents, unless they are a listing
 	within   txn.Range
 }
 
@@ -254,6 +261,7 @@ func (f *fetched) Guesses() int { return f.command.guesses }
 func (f *fetched) Use(k txn.Key) int64 {
 	d := f.key(k)
 	d.used = true
+	f.ahead, d.ahead = f.ahead-d.ahead, 0
 	f.command.refused = f.command.refused || !f.available(d)
 	if len(f.command.parts) < len(f.parts) && !slices.Contains(f.command.parts, d.part) {
 		f.command.parts = append(f.command.parts, d.part)
@@ -328,7 +336,7 @@ func (f *fetched) Element(k txn.Key, name string) (value []byte, ok bool) {
 		return m.value, m.present
 	}
 	point := txn.Point(name)
-	f.guess(guess{contents: &d.contents, within: point})
+	f.guess(guess{contents: &d.contents, owner: d, within: point})
 	if f.wantWhole(d) {
 		return nil, false
 	}
@@ -344,7 +352,7 @@ func (f *fetched) Element(k txn.Key, name string) (value []byte, ok bool) {
 // Scan implements statemachine.Source.
 func (f *fetched) Scan(k txn.Key, r txn.Range, descend bool, fn func(name string, value []byte) bool) {
 	d := f.keys[k]
-	f.visit(&d.contents, r, descend, fn, func(rest txn.Range) {
+	f.visit(&d.contents, d, r, descend, fn, func(rest txn.Range) {
 		if !f.wantWhole(d) {
 			f.want(d.part, txn.Want{Kind: txn.Elements, Key: k, Range: rest, Descend: descend, Bytes: d.pageBytes()})
 		}
@@ -352,10 +360,10 @@ func (f *fetched) Scan(k txn.Key, r txn.Range, descend bool, fn func(name string
 }
 
 // visit is like pages.visit, and guesses that the gaps are empty. It calls missing with the rest of the range from the first gap on.
-func (f *fetched) visit(c *contents, r txn.Range, descend bool, fn func(string, []byte) bool, missing func(rest txn.Range)) bool {
+func (f *fetched) visit(c *contents, owner *keyData, r txn.Range, descend bool, fn func(string, []byte) bool, missing func(rest txn.Range)) bool {
 	first := true
 	return c.pages.visit(r, descend, fn, func(gap txn.Range) {
-		f.guess(guess{contents: c, within: gap})
+		f.guess(guess{contents: c, owner: owner, within: gap})
 		switch {
 		case first && descend:
 			missing(txn.Range{Lower: r.Lower, Upper: gap.Upper})
@@ -399,7 +407,7 @@ func (f *fetched) List(database uint8, r txn.Range, fn func(name string, value [
 		if !r.Before(own.Upper) {
 			own.Upper = r.Upper
 		}
-		more = p.first.Sizes[database].Keys == 0 || f.visit(c, own, false, fn, func(rest txn.Range) {
+		more = p.first.Sizes[database].Keys == 0 || f.visit(c, nil, own, false, fn, func(rest txn.Range) {
 			f.want(p, txn.Want{Kind: txn.Listing, Key: txn.Key{Database: database}, Range: rest, Bytes: c.pageBytes()})
 		})
 	}
