@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/links"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/cluster/wire"
@@ -101,7 +102,17 @@ func (h transactionHost) Committed(events statemachine.Events, failure error) *n
 	if failure != nil {
 		h.core.log.Warn("a command failed with an internal error", "error", failure)
 	}
-	return h.core.notices.PublishCommitted(events)
+	return h.core.notices.PublishCommitted(events, h.masterOf)
+}
+
+// masterOf implements notices.Masters. The leader has just answered the coordinator, so the router knows it.
+func (h transactionHost) masterOf(database uint8, key []byte) ident.NodeID {
+	c := h.core
+	leader, _ := c.router.Leader(c.Slots().TabletOf(database, key))
+	if leader == c.self || !c.Format().Has(format.MastersOfEvents) {
+		return ident.NodeID{}
+	}
+	return leader
 }
 
 func (h transactionHost) Write(t uint32, r tablet.Request) request.Outcome {

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"errors"
 	"log/slog"
 	"slices"
@@ -30,6 +31,7 @@ const (
 // publisher owns the pubsub.Hub and connects it with the sessions and the other nodes. Published messages do not pass the
 // worker, so that neither delays the other.
 type publisher struct {
+	self    ident.NodeID
 	log     *slog.Logger
 	started time.Time
 	net     *peer.Transport       // set before the first event
@@ -62,7 +64,7 @@ type publisher struct {
 
 func newPublisher(self ident.NodeID, server func() *server.Server, log *slog.Logger) *publisher {
 	return &publisher{
-		log: log, started: time.Now(), server: server, hub: pubsub.New(self),
+		self: self, log: log, started: time.Now(), server: server, hub: pubsub.New(self),
 		messages: map[ident.NodeID][]pubsub.Arrival{}, questions: map[ident.NodeID][]pubsub.Asked{},
 	}
 }
@@ -163,15 +165,15 @@ func (p *publisher) deliver(from ident.NodeID) {
 	for work := takeWork(p, p.messages, from); work != nil; work = takeWork(p, p.messages, from) {
 		if s := p.server(); s != nil {
 			for i := range work {
-				work[i].Clients = p.once(&work[i].Message, s.Receive)
+				work[i].Clients = p.once(s, &work[i].Message, from)
 			}
 		}
 		p.do(func(h *pubsub.Hub) { h.Delivered(work) })
 	}
 }
 
-// once delivers a message unless this node has seen it, and returns the number of its receivers.
-func (p *publisher) once(m *pubsub.Message, deliver func(*pubsub.Message) int) (clients int) {
+// once delivers the message of a node unless this node has seen it, and returns the number of its receivers.
+func (p *publisher) once(s *server.Server, m *pubsub.Message, from ident.NodeID) (clients int) {
 	if m.Stamp != nil {
 		p.stamped.Lock()
 		defer p.stamped.Unlock()
@@ -179,7 +181,10 @@ func (p *publisher) once(m *pubsub.Message, deliver func(*pubsub.Message) int) (
 			return 0
 		}
 	}
-	return deliver(m)
+	if cmp.Or(m.Master, from) == p.self {
+		return s.Deliver(m)
+	}
+	return s.Receive(m)
 }
 
 // answer answers the questions of a node. Their answers may take long, so they do not delay messages.
@@ -393,7 +398,7 @@ func (p *publisher) publishOne(m posted) {
 		d.Ended()
 	}
 	if s := p.server(); s != nil {
-		m.Here = p.once(&m.Publication.Message, s.Deliver)
+		m.Here = p.once(s, &m.Publication.Message, p.self)
 	}
 }
 

@@ -1,7 +1,9 @@
 package e2e
 
 import (
+	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -10,6 +12,15 @@ import (
 	"github.com/quorddb/quord/test/cluster"
 	"github.com/redis/go-redis/v9"
 )
+
+// leads reports whether a node is the master of a key, by its own CLUSTER SLOTS.
+func leads(ctx context.Context, t *testing.T, node *redis.Client, addr, key string) bool {
+	at, err := node.ClusterKeySlot(ctx, key).Result()
+	must(t, err)
+	return slices.ContainsFunc(node.ClusterSlots(ctx).Val(), func(s redis.ClusterSlot) bool {
+		return s.Start <= int(at) && int(at) <= s.End && s.Nodes[0].Addr == addr
+	})
+}
 
 // Cluster clients ask every master and add up the answers, or subscribe at every master. And a program may rely on a setting at any
 // node as soon as one node has confirmed it.
@@ -108,6 +119,42 @@ func TestProgramsThatUseEveryNode(t *testing.T) {
 				t.Errorf("cluster-events %s: %d events for %d writes", mode.name, events, keys)
 			}
 		}
+	})
+
+	t.Run("the events of a write across tablets come from the masters of its keys", func(t *testing.T) {
+		const keys, channel = 30, "__keyevent@0__:set"
+		must(t, plain[0].ConfigSet(ctx, "notify-keyspace-events", "E$").Err())
+		verb(t, c, c.Nodes[0], 0, "set", "cluster-events", "own")
+		var parts []*redis.PubSub
+		for _, master := range masters {
+			parts = append(parts, subscribe(t, master, channel))
+		}
+		var pairs []any
+		for i := range keys {
+			pairs = append(pairs, fmt.Sprint("m", i), "v")
+		}
+		var events, foreign int
+		until(ctx, t, func() bool { // a leader may change between the write and the read
+			must(t, plain[1].MSet(ctx, pairs...).Err())
+			events, foreign = 0, 0
+			for i, s := range parts {
+				must(t, masters[i].Publish(ctx, channel, "end").Err())
+				for m := (&redis.Message{}); m.Payload != "end"; {
+					var err error
+					m, err = s.ReceiveMessage(ctx)
+					must(t, err)
+					if m.Payload == "end" {
+						continue
+					}
+					if events++; !leads(ctx, t, masters[i], c.Nodes[i].ClusterAddr, m.Payload) {
+						foreign++
+					}
+				}
+			}
+			return events == keys && foreign == 0
+		}, func() string {
+			return fmt.Sprintf("%d events for %d keys, %d from another master", events, keys, foreign)
+		})
 	})
 
 	t.Run("used_memory reaches maxmemory at the limit", func(t *testing.T) {

@@ -7,6 +7,7 @@ package format
 var (
 	PostponedExpiries    = define(seven, "A write that postpones an expiry leaves the index of expiries alone, so sessions are renewed with less work.")
 	CoordinatorDeadlines = define(seven, "A request tells the coordinator how much of its timeout is left. One that would end too late is not begun, and answers TRYAGAIN.")
+	MastersOfEvents      = define(seven, "With `cluster-events own`, the notifications of a write across tablets come from the masters of its keys.")
 )
 
 // The rules of format 6.

@@ -20,8 +20,8 @@ const (
 	kindAnswer
 )
 
-// withStamp is added to the kind of a message with a Stamp.
-const withStamp Kind = 0x80
+// withStamp is added to the kind of a message with a Stamp, and withMaster to that of one with a Master.
+const withStamp, withMaster Kind = 0x80, 0x40
 
 // IsFrame reports whether a frame between nodes belongs to this package.
 func IsFrame(frame []byte) bool { return len(frame) > 0 && frame[0] >= byte(kindWhole) }
@@ -114,6 +114,10 @@ func Decode(frame []byte) (Frame, error) {
 		if m.Kind&withStamp != 0 {
 			m.Kind, m.Stamp = m.Kind&^withStamp, DecodeStamp(&r)
 		}
+		if m.Kind&withMaster != 0 {
+			m.Kind &^= withMaster
+			r.Fill(m.Master[:])
+		}
 		if m.Kind != Channel && m.Kind != Shard {
 			r.Fail()
 		}
@@ -182,10 +186,15 @@ func appendNumber(b []byte, number uint64) []byte {
 }
 
 func (m *Message) appendBody(b []byte) []byte {
+	kind := len(b)
+	b = append(b, byte(m.Kind))
 	if m.Stamp != nil {
-		b = m.Stamp.Append(append(b, byte(m.Kind|withStamp)))
-	} else {
-		b = append(b, byte(m.Kind))
+		b[kind] |= byte(withStamp)
+		b = m.Stamp.Append(b)
+	}
+	if !m.Master.IsZero() {
+		b[kind] |= byte(withMaster)
+		b = append(b, m.Master[:]...)
 	}
 	b = codec.AppendBlob(b, m.Channel)
 	b = appendStrings(b, m.Patterns)

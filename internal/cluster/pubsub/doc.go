@@ -51,7 +51,8 @@
 //	0x82 known     number up to which the subscriptions are known; 1 byte: 1 asks for everything again; then perhaps
 //	               origin and number of the latest ChangedKeys, which older versions ignore
 //	0x83 message   number from 1 in each connection, kind (1 byte; 2: of a shard channel; since format 6, plus 128 if a
-//	               stamp follows), channel (blob), matching patterns (count, then blobs), payload (the rest)
+//	               stamp follows; since format 7, plus 64 if the 16 bytes of its master follow), channel (blob), matching
+//	               patterns (count, then blobs), payload (the rest)
 //	0x84 received  number of a message, then for it and the messages after it: the clients that have been sent it
 //	0x85 question  ticket, text (the rest; package server interprets it)
 //	0x86 answer    ticket, text (the rest)

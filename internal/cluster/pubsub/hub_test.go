@@ -355,6 +355,7 @@ func TestCandidates(t *testing.T) {
 func FuzzReceive(f *testing.F) {
 	stamped := (&Message{Stamp: &Stamp{Again: true, Prepared: []Place{{Index: 1}}}}).appendBody(appendNumber(nil, 1))
 	f.Add(stamped)
+	f.Add((&Message{Master: id(2)}).appendBody(appendNumber(nil, 1)))
 	relay := New(id(0))
 	relay.sendRelayed(id(1), relayed{step: stepCarry, passed: true, other: id(2), number: 1, text: stamped})
 	f.Add(relay.out)

@@ -1,6 +1,9 @@
 package pubsub
 
-import "github.com/zeebo/xxh3"
+import (
+	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/zeebo/xxh3"
+)
 
 // Kind is the kind of a subscription.
 type Kind uint8
@@ -29,6 +32,8 @@ type Message struct {
 	Patterns []string
 	// Stamp is set for a message that may be sent more than once. The receiver passes it through Seen.
 	Stamp *Stamp
+	// Master is the leader of the key of a keyspace notification, unless that is the sender. It must be zero before format 7.
+	Master ident.NodeID
 }
 
 // hash returns the number by which nodes tell each other of a channel.

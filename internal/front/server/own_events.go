@@ -7,8 +7,8 @@ import (
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
-// Receive is Deliver for the message of another node. With the setting cluster-events own, a cluster-aware client gets no keyspace
-// notification of another node, because it subscribes at that node, too.
+// Receive is Deliver for a message that belongs to another node. With the setting cluster-events own, a cluster-aware client gets no keyspace
+// notification of another master, because it subscribes at that node, too.
 func (s *Server) Receive(m *pubsub.Message) (clients int) {
 	if !s.params.Load().ownEvents || m.Stamp != nil || !isKeyspaceEvent(m) {
 		return s.Deliver(m)

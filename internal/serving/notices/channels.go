@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 
+	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/redis/eval"
 )
@@ -12,12 +13,19 @@ import (
 // singleFieldBytes more.
 const maxSingleFields, singleFieldBytes = 16 << 20, 256
 
+// Masters returns pubsub.Message.Master for a key.
+type Masters func(database uint8, key []byte) ident.NodeID
+
 // notify adds the messages of a keyspace notification to a batch, for each kind of channel that is switched on.
-func (n *Notices) notify(b *Batch, e *eval.Event) {
-	add := func(channel, payload []byte) {
-		b.add(pubsub.Publication{Message: pubsub.Message{Channel: channel, Payload: payload}, Expendable: true}, n.ordered)
-	}
+func (n *Notices) notify(b *Batch, e *eval.Event, masters Masters) {
 	key, fields := e.Subject()
+	var master ident.NodeID
+	if masters != nil {
+		master = masters(e.Database, key)
+	}
+	add := func(channel, payload []byte) {
+		b.add(pubsub.Publication{Message: pubsub.Message{Channel: channel, Payload: payload, Master: master}, Expendable: true}, n.ordered)
+	}
 	if n.channels&eval.KeyChannel != 0 {
 		add(fmt.Appendf(nil, "__keyspace@%d__:%s", e.Database, key), []byte(e.Name))
 	}

@@ -16,7 +16,7 @@ func TestMessagesAboutFieldsAreBounded(t *testing.T) {
 	n.PublishCommitted(statemachine.Events{
 		eval.NewNotification(0, "hset", make([]byte, maxSingleFields/fit-singleFieldBytes-1), bytes.Repeat([]byte(",1:f"), fields)[1:]),
 		eval.NewNotification(0, "hset", []byte("k"), []byte(eval.TooManyFields)),
-	})
+	}, nil)
 	if sent := len(n.Published().Messages); sent != fit || n.Dropped() != fields-fit+1 {
 		t.Errorf("%d messages are sent, and %d dropped", sent, n.Dropped())
 	}

@@ -133,7 +133,7 @@ func (n *Notices) Applied(now time.Duration, g *tablet.Group) {
 			n.kept.add(now, &e, stamp)
 			continue
 		}
-		n.publish(e.Events, e.Slots, writeOf(e.ID), stamp)
+		n.publish(e.Events, e.Slots, writeOf(e.ID), stamp, nil)
 	}
 	if g.Leading() {
 		n.repeat(now, g)
@@ -142,14 +142,14 @@ func (n *Notices) Applied(now time.Duration, g *tablet.Group) {
 
 // PublishCommitted publishes the events of the batch that the coordinator has just committed. It returns the messages that later ones about
 // the same keys have to wait for, or nil.
-func (n *Notices) PublishCommitted(events statemachine.Events) *Batch {
+func (n *Notices) PublishCommitted(events statemachine.Events, masters Masters) *Batch {
 	stamp := n.committed
 	n.committed = nil
-	return n.publish(events, slot.Range{}, writeID{}, stamp)
+	return n.publish(events, slot.Range{}, writeID{}, stamp, masters)
 }
 
-// publish publishes the events of a write to some slots. stamp may be nil. It returns their batch if that is awaited.
-func (n *Notices) publish(events statemachine.Events, slots slot.Range, write writeID, stamp *pubsub.Stamp) *Batch {
+// publish publishes the events of a write to some slots. stamp and masters may be nil. It returns their batch if that is awaited.
+func (n *Notices) publish(events statemachine.Events, slots slot.Range, write writeID, stamp *pubsub.Stamp, masters Masters) *Batch {
 	if len(events) == 0 {
 		return nil
 	}
@@ -165,7 +165,7 @@ func (n *Notices) publish(events statemachine.Events, slots slot.Range, write wr
 			b.add(pubsub.Publication{Message: pubsub.Message{Kind: kindOf(e.Name), Channel: channel, Payload: payload, Stamp: stamp}}, true)
 			continue
 		}
-		n.notify(b, &e)
+		n.notify(b, &e, masters)
 	}
 	n.post(b)
 	if !b.Awaited {

@@ -118,7 +118,7 @@ func (n *Notices) repeat(now time.Duration, g *tablet.Group) {
 		w.stamp.Again, w.stamp.Age = true, max(now-w.at, time.Duration(g.Time(now)-w.stamp.Time)*time.Millisecond)
 		if w.stamp.Age <= keepFor {
 			n.dropped.Add(uint64(w.omitted))
-			n.publish(w.messages, w.slots, w.id, w.stamp)
+			n.publish(w.messages, w.slots, w.id, w.stamp, nil)
 		}
 	}
 	delete(n.kept.writes, g.Tablet())
