@@ -8,6 +8,7 @@ var (
 	PostponedExpiries    = define(seven, "A write that postpones an expiry leaves the index of expiries alone, so sessions are renewed with less work.")
 	CoordinatorDeadlines = define(seven, "A request tells the coordinator how much of its timeout is left. One that would end too late is not begun, and answers TRYAGAIN.")
 	MastersOfEvents      = define(seven, "With `cluster-events own`, the notifications of a write across tablets come from the masters of its keys.")
+	ReadsAtEdges         = define(seven, "Short reads before and after the writes of a pipeline join their log entry, which saves a round trip.")
 )
 
 // The rules of format 6.

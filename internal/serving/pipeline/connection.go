@@ -136,12 +136,14 @@ func (c *Connection) failure(r *Run, now time.Duration) {
 	}
 	c.fail(now)
 	c.wrote = c.wrote || q.Write && o.Uncertain()
-	b := bar{slots: slotsOf(q), reads: q.Deadline > 0 && now >= q.Deadline, why: errEarlier}
+	timedOut := q.Deadline > 0 && now >= q.Deadline
+	// A leader that has refused the writes may answer the reads that came before them.
+	b := bar{slots: slotsOf(q), reads: timedOut && (o != request.Busy || !r.encloses || !isRead(r.commands[0])), why: errEarlier}
 	if o == request.NoMajority {
 		b.why = errDown
 	}
 	c.bars = append(c.bars, b)
-	c.step.timedOut = c.step.timedOut || b.reads
+	c.step.timedOut = c.step.timedOut || timedOut
 	c.waitedFor(q)
 	c.lose(r, b.why)
 }

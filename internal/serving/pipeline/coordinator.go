@@ -34,6 +34,8 @@ type Rules struct {
 	WatchTokens bool
 	// Enclose lets the short reads between two writes join their request.
 	Enclose bool
+	// Edges lets those before the first write and after the last one join it too.
+	Edges bool
 	// Tries lets a write that waits for data share a request with other writes.
 	Tries bool
 }

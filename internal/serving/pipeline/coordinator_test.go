@@ -156,6 +156,7 @@ func TestSeveralTabletsActAsOne(t *testing.T) {
 		c.rules.Independent = !c.rules.Ordered && seed%2 == 0
 		c.rules.Unordered = !c.rules.Ordered && seed%4 == 1
 		c.rules.Enclose, c.rules.Shares = seed%5 > 1, seed%7 > 3
+		c.rules.Edges = seed%5 > 2
 		splits := c.splitAndLoseScripts(r)
 		key := func() string { return fmt.Sprint("k", r.IntN(12)) }
 		for range 4 {

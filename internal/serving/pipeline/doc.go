@@ -22,6 +22,7 @@
 // then follows before the next wave.
 //
 // From format 4 on, a few reads between two writes join the run of these, so that all take one log entry (enclose.go).
+// From format 7 on, so do those before and after them.
 //
 // A script without declared keys may use any tablet, so it has a wave of its own.
 //

@@ -9,7 +9,8 @@ import (
 )
 
 // A pipeline that alternates between reads and writes would wait for one sync after the other. With Rules.Enclose, a few reads between two
-// writes on a tablet join the run of these, and so their log entry.
+// writes on a tablet join the run of these, and so their log entry. With Rules.Edges, so do those before and after the writes, which would
+// take a round trip of their own.
 //
 // This is only the way of the usual case. If the tablet finds a read too long, or a request fails, the remaining commands are planned anew,
 // with the reads in runs of their own. So a read works when writes are refused.
@@ -43,24 +44,73 @@ func (p *Plan) hasWritableKey(cmd *request.Command) bool {
 // noteEnclosable remembers a call that was just placed, if it is a read that a later write may enclose.
 func (p *Plan) noteEnclosable(c Call, cmd *request.Command) {
 	r := p.calls[c].run
-	if r != nil && r.behind != nil && len(r.enclosable) < maxEnclosed && enclosable(cmd) && !p.hasWritableKey(cmd) {
+	if r == nil {
+		return
+	}
+	r.whole++
+	if r.behind != nil && len(r.enclosable) < maxEnclosed && enclosable(cmd) && !p.hasWritableKey(cmd) {
 		r.enclosable = append(r.enclosable, c)
 	}
 }
 
 // mayPrecedeEnclosed reports whether reads with some options may later join a run.
 func (p *Plan) mayPrecedeEnclosed(r *Run, o Options) bool {
-	return p.rules.Enclose && r != nil && r.request.Write && o == Options{} && r.options() == o && p.conn.apart == 0 && !p.conn.failed
+	return r != nil && r.request.Write && p.mayEnclose(r, o)
+}
+
+// mayEnclose reports whether a run and a command of the other kind with some options may share a request.
+func (p *Plan) mayEnclose(r *Run, o Options) bool {
+	return p.rules.Enclose && o == Options{} && r.options() == o && p.conn.apart == 0 && !p.conn.failed
+}
+
+// takeLeading turns a run of reads into one of writes, if a write can then join it. wave is the first one for that write.
+func (p *Plan) takeLeading(reads *Run, wave int, write *request.Command, size int, o Options) {
+	n := len(reads.commands)
+	if !p.rules.Edges || !p.mayEnclose(reads, o) || reads.wave < wave || reads.whole < n || n > maxEnclosed || reads.bytes > maxEnclosedBytes ||
+		reads.bytes+size > maxRunBytes || !writeOfClient(*write) || p.hasWritableKey(write) {
+		return
+	}
+	for i := range reads.commands {
+		if c := &reads.commands[i]; !enclosable(c) || p.hasWritableKey(c) {
+			return
+		}
+	}
+	reads.request.Write, reads.behind, reads.encloses, p.enclosing = true, nil, true, append(p.enclosing, reads)
+}
+
+// takeTrailing moves the runs of reads that no write has enclosed into the writes before them. The plan has all its commands.
+func (p *Plan) takeTrailing() {
+	for _, reads := range p.trailing {
+		if w := reads.behind; w != nil && w.wave >= reads.earliest && w.changes() && reads.fitBehind(0) {
+			if latest, at := p.latest(w.request.Tablet); latest == reads {
+				p.last[at] = w
+			}
+			p.moveBehind(reads)
+		}
+	}
+	p.trailing = p.trailing[:0]
+}
+
+// fitBehind reports whether a run of reads may join the writes before it, and leaves room for a command of some size.
+func (r *Run) fitBehind(size int) bool {
+	w, n := r.behind, len(r.commands)
+	return len(r.enclosable) == n && r.bytes <= maxEnclosedBytes && w.takes(true, r.bytes+size, Options{}) && len(w.commands)+n < maxRunCommands
 }
 
 // enclose moves a run of reads into the run of writes before it, if a further write can then join that run too. wave is the first one
 // for that write. enclose returns the latest run of the tablet.
 func (p *Plan) enclose(reads *Run, wave int, write *request.Command, size int, o Options) *Run {
-	w, n := reads.behind, len(reads.commands)
-	if len(reads.enclosable) < n || reads.bytes > maxEnclosedBytes || !writeOfClient(*write) || p.hasWritableKey(write) ||
-		w.wave < wave || !w.takes(true, reads.bytes+size, o) || len(w.commands)+n >= maxRunCommands {
+	w := reads.behind
+	if o != (Options{}) || !reads.fitBehind(size) || !writeOfClient(*write) || p.hasWritableKey(write) || w.wave < wave {
 		return reads
 	}
+	p.moveBehind(reads)
+	return w
+}
+
+// moveBehind moves a run of reads into the run of writes before it.
+func (p *Plan) moveBehind(reads *Run) {
+	w := reads.behind
 	if !w.encloses {
 		w.encloses, p.enclosing = true, append(p.enclosing, w)
 	}
@@ -74,10 +124,9 @@ func (p *Plan) enclose(reads *Run, wave int, write *request.Command, size int, o
 	if p.runs[p.used-1] == reads {
 		p.used--
 	}
-	return w
 }
 
-// markEnclosed sets Enclosed for the reads of a request. It begins with a write, so the numbers fit.
+// markEnclosed sets Enclosed for the reads of a request. A run that begins with a read is not full, so the numbers fit.
 func markEnclosed(commands []request.Command) {
 	for i := range commands {
 		if isRead(commands[i]) {
@@ -97,19 +146,30 @@ func (p *Plan) dropSkipped(q *request.Request) {
 
 // reopen has the commands of a failed request planned anew, as far as they might have succeeded in runs of their own.
 func (p *Plan) reopen(r *Run) {
-	o, first := r.request.Failure.Outcome, slices.IndexFunc(r.commands[len(r.answers):], isRead)
-	if o.Uncertain() || first < 0 {
+	o := r.request.Failure.Outcome
+	if o.Uncertain() || !slices.ContainsFunc(r.commands[len(r.answers):], isRead) {
 		return
 	}
 	r.moved, p.moved = true, true
 	if isAnswer(o) { // any of the writes may have caused it
 		p.conn.apart = apartPipelines
-	} else {
-		r.movedFrom = len(r.answers) + first
+		return
+	}
+	behind := func(at int, reads bool) int {
+		for at < len(r.commands) && isRead(r.commands[at]) == reads {
+			at++
+		}
+		return at
+	}
+	firstWrite := behind(len(r.answers), true)
+	r.movedFrom = behind(firstWrite, false)
+	if o == request.Busy { // without a leader, the reads before it would have failed in the same way
+		r.failedFrom = firstWrite
 	}
 }
 
 // mustSeparate reports whether the reads that a run encloses need runs of their own now.
 func (r *Run) mustSeparate() bool {
-	return !r.done() && (r.plan.conn.failed || isRead(r.commands[len(r.answers)]))
+	c := r.plan.conn
+	return !r.done() && (c.failed || isRead(r.commands[len(r.answers)]) && (len(r.answers) > 0 || c.apart > 0))
 }

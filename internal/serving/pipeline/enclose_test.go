@@ -107,3 +107,59 @@ func TestAReadAmongUncertainWrites(t *testing.T) {
 		"-UNCERTAIN lost", "-UNCERTAIN other commands of the pipeline may take effect, but not this one: "+errEnclosed.Error(), "-UNCERTAIN lost")
 	want(t, "requests", c.sent, "0: incr get incr")
 }
+
+func newEdging(tablets int) *cluster {
+	c := newEnclosing(tablets)
+	c.rules.Edges = true
+	return c
+}
+
+// GET and EXPIRE, or INCR and TTL, take one request. A read still waits for a script on another tablet.
+func TestReadsJoinAtTheEdges(t *testing.T) {
+	c := newEdging(1)
+	want(t, "replies", c.run("GET a", "INCR a", "GET a", "INCR a", "TTL a", "GET a"), "_", ":1", "$1 1", ":2", ":-1", "$1 2")
+	want(t, "requests", c.sent, "0: get incr get incr ttl get")
+	c.run("GET a", "TTL a")
+	want(t, "only reads", c.sent, "0: get ttl")
+	c.run("QUORD.GET a", "INCR a", "GET a", "SORT_RO l")
+	want(t, "reads that stay apart", c.sent, "0: quord.get", "0: incr", "0: get sort_ro")
+	want(t, "a long read", c.run("GET long", "INCR long"), "_", ":1")
+	want(t, "its requests", c.sent, "0: get incr", "0: get", "0: incr")
+
+	c = newEdging(2)
+	a, b := c.key("a", 0), c.key("b", 1)
+	c.run("GET "+a, "GET "+b, "DEL "+a)
+	want(t, "a write that waits", c.sent, "0: get, 1: get", "0: del")
+	c.run("INCR "+a, "EVAL_RO "+getKey+" 1 "+b, "GET "+a)
+	if last := c.sent[len(c.sent)-1]; last != "0: get" {
+		t.Errorf("a read behind a script: %q", c.sent)
+	}
+}
+
+// The read before a refused write has its reply, also if the refusals have taken the whole timeout. The write keeps its own error.
+func TestAReadBeforeARefusedWrite(t *testing.T) {
+	for _, o := range []request.Outcome{request.OutOfMemory, request.DiskFull, request.Invalid, request.Busy} {
+		c := newEdging(1)
+		c.run("SET a 7")
+		c.before = func(q *request.Request) *request.Failure {
+			if !q.Write {
+				return nil
+			}
+			if o == request.Busy {
+				c.now = q.Deadline
+			}
+			return &request.Failure{Outcome: o, Message: "refused"}
+		}
+		want(t, o.String(), c.run("GET a", "SET b 1", "GET a"), "$1 7", "-"+o.Word()+" refused", "$1 7")
+	}
+}
+
+// In an outage, the first reply names the cause, also if it is that of a read.
+func TestAReadBeforeAWriteWithoutAMajority(t *testing.T) {
+	c := newEdging(1)
+	c.before = func(q *request.Request) *request.Failure {
+		c.now = q.Deadline
+		return &request.Failure{Outcome: request.NoMajority, Message: "down"}
+	}
+	want(t, "replies", c.run("GET a", "SET b 1"), "-CLUSTERDOWN down", "-CLUSTERDOWN down")
+}

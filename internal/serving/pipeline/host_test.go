@@ -125,7 +125,7 @@ func (c *cluster) serve(q *request.Request) {
 	}
 	defer func() { c.scripts[q.Tablet] = v.Scripts }()
 	for i, cmd := range q.Commands {
-		if enclosed := q.Write && !q.Coordinated && isRead(cmd); enclosed != (cmd.Enclosed > 0) || enclosed && (i == 0 || i+int(cmd.Enclosed) != len(q.Commands)) {
+		if enclosed := q.Write && !q.Coordinated && isRead(cmd); enclosed != (cmd.Enclosed > 0) || enclosed && (i == 0 && !c.rules.Edges || i+int(cmd.Enclosed) != len(q.Commands)) {
 			panic(fmt.Sprintf("command %d of %d, %s, has Enclosed %d", i, len(q.Commands), cmd.Args, cmd.Enclosed))
 		}
 		if cmd.Enclosed > 0 && (string(cmd.Args[1]) == "long" || c.chance != nil && c.chance.IntN(8) == 0) {

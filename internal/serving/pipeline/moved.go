@@ -22,7 +22,7 @@ func (p *Plan) redirected(q *request.Request) bool {
 
 // open reports whether a command is still to be executed.
 func (p place) open() bool {
-	return p.at >= len(p.run.answers) && (p.run.request.Failure == nil || p.run.moved && p.at >= p.run.movedFrom)
+	return p.at >= len(p.run.answers) && (p.run.request.Failure == nil || p.run.moved && (p.at < p.run.failedFrom || p.at >= p.run.movedFrom))
 }
 
 // failed reports whether a command has ended without a reply.

@@ -89,6 +89,7 @@ type Plan struct {
 	spread *Run // if not nil, it has all commands
 
 	enclosing []*Run // the runs with reads among their writes
+	trailing  []*Run // the runs of reads that may join the writes before them
 
 	begun     bool // a run has ended
 	moved     bool // the rest has to be planned anew
@@ -244,6 +245,10 @@ func (p *Plan) place(tablet uint32, wave int, cmd *request.Command, size int, o 
 		r = p.enclose(r, wave, cmd, size, o)
 		p.last[at] = r
 	}
+	if write && r != nil && !r.request.Write {
+		p.takeLeading(r, wave, cmd, size, o)
+	}
+	earliest := wave
 	if r == nil || r.wave < wave || !r.takes(write, size, o) {
 		if r != nil {
 			wave = max(wave, r.wave+1)
@@ -252,6 +257,9 @@ func (p *Plan) place(tablet uint32, wave int, cmd *request.Command, size int, o 
 		r = p.begin(tablet, write, wave, o)
 		if !write && p.mayPrecedeEnclosed(before, o) {
 			r.behind = before
+			if p.rules.Edges {
+				p.trailing = append(p.trailing, r)
+			}
 		}
 		if at < 0 {
 			p.remember(tablet, r)
@@ -259,6 +267,7 @@ func (p *Plan) place(tablet uint32, wave int, cmd *request.Command, size int, o 
 			p.last[at] = r
 		}
 	}
+	r.earliest = max(r.earliest, earliest)
 	return p.fence(r.add(cmd, size))
 }
 
@@ -386,6 +395,7 @@ func (p *Plan) prepare() {
 	for p.moved || p.scattered && p.gather() {
 		p.replan()
 	}
+	p.takeTrailing()
 }
 
 // Due returns a run that a command still waits for, or nil if the command has its reply. If all earlier commands have
@@ -454,6 +464,6 @@ func (p *Plan) clearWaves() {
 		p.waves[w] = p.waves[w][:0]
 	}
 	p.last, p.depth, p.wave, p.floor = p.last[:0], 0, 0, 0
-	p.enclosing, p.spread = p.enclosing[:0], nil
+	p.enclosing, p.trailing, p.spread = p.enclosing[:0], p.trailing[:0], nil
 	p.order, p.joint, p.scattered, p.looked = order{}, nil, false, false
 }

@@ -81,7 +81,7 @@ func TestSplitsChangeNoReply(t *testing.T) {
 	for seed := range uint64(150) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		whole, c := newCluster(1), newCluster(1<<r.IntN(5))
-		c.chance, c.rules.Enclose = r, seed%2 == 0
+		c.chance, c.rules.Enclose, c.rules.Edges = r, seed%2 == 0, seed%4 == 0
 		splits := c.splitAndLoseScripts(r)
 		key := func() string { return fmt.Sprint("k", r.IntN(12)) }
 		for range 4 {

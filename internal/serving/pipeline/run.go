@@ -37,7 +37,10 @@ type Run struct {
 	encloses   bool   // there are reads among the writes
 	behind     *Run   // the writes before a run of reads, if it may join them
 	enclosable []Call // the commands that may do so
-	movedFrom  int    // if moved is set, the commands before this one keep their failure
+	whole      int    // the number of commands that Add has placed whole
+	earliest   int    // the first wave that all commands allow
+	// If moved is set, the commands from failedFrom up to movedFrom keep their failure.
+	failedFrom, movedFrom int
 }
 
 // add appends a command whose arguments have size bytes.
@@ -91,9 +94,12 @@ func (r *Run) Supplies() bool { return r.supply != nil }
 
 // takes reports whether a further command fits the run.
 func (r *Run) takes(write bool, size int, o Options) bool {
-	q := &r.request
+	q, most := &r.request, maxRunCommands
+	if r.encloses && isRead(r.commands[0]) {
+		most-- // see markEnclosed
+	}
 	return q.Write == write && (write || q.Level == o.Level) && q.Copies == o.Copies &&
-		r.bytes+size <= maxRunBytes && len(r.commands) < maxRunCommands
+		r.bytes+size <= maxRunBytes && len(r.commands) < most
 }
 
 func (r *Run) options() Options { return Options{Level: r.request.Level, Copies: r.request.Copies} }
@@ -216,6 +222,7 @@ func (r *Run) clear() {
 	r.follows, r.anywhere, r.looks, r.limit, r.request.Yields = false, false, false, 0, false
 	r.request.Spread, r.request.GiveUp = false, 0
 	r.encloses, r.behind, r.enclosable = false, nil, r.enclosable[:0]
+	r.whole, r.earliest = 0, 0
 	for i := range r.own {
 		if cap(r.own[i]) > LongReply {
 			r.own[i] = nil
