@@ -57,6 +57,6 @@ func rulesOf(s registry.Settings) *pipeline.Rules {
 		Coordinator: s.Has(format.Transactions), OneLook: s.Has(format.OneLook), WatchTokens: s.Has(format.RememberedDeletions),
 		Divide: s.SplitMultiKey, Ordered: s.OrderedPipelines, Independent: s.IndependentPipelines, Unordered: s.UnorderedPipelines,
 		Enclose: s.Has(format.ReadsAmongWrites), Shares: s.Has(format.DividedBatches), Tries: s.Has(format.PopsAmongWrites),
-		Edges: s.Has(format.ReadsAtEdges),
+		Edges: s.Has(format.ReadsAtEdges), NoWrites: s.Has(format.ReadingScripts),
 	}
 }

@@ -9,6 +9,7 @@ var (
 	CoordinatorDeadlines = define(seven, "A request tells the coordinator how much of its timeout is left. One that would end too late is not begun, and answers TRYAGAIN.")
 	MastersOfEvents      = define(seven, "With `cluster-events own`, the notifications of a write across tablets come from the masters of its keys.")
 	ReadsAtEdges         = define(seven, "Short reads before and after the writes of a pipeline join their log entry, which saves a round trip.")
+	ReadingScripts       = define(seven, "A script or function with the flag `no-writes` takes no log entry, unless its pipeline has writes.")
 )
 
 // The rules of format 6.

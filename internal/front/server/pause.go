@@ -1,14 +1,13 @@
 package server
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -75,38 +74,20 @@ func (s *Server) mayWrite(spec *eval.Spec, args [][]byte) (writes bool) {
 		(&request.Command{Args: args, Spec: spec}).Each(func(inner *eval.Spec, _ uint8, args [][]byte) { writes = writes || s.mayWrite(inner, args) })
 		return writes
 	case spec.Public().Name == "eval":
-		return !declaresNoWrites(args[1])
+		return !script.DeclaresNoWrites(args[1])
 	case spec.Public().Name == "evalsha":
 		text, _ := definitions.ScriptText(s.newHost(), args[1])
-		return !declaresNoWrites(text)
+		return !script.DeclaresNoWrites(text)
 	case spec.Public().Name == "fcall":
 		return !s.functionDeclaresNoWrites(args[1])
 	}
 	return true
 }
 
-func declaresNoWrites(text []byte) bool {
-	if !bytes.HasPrefix(text, []byte("#!")) {
-		return false
-	}
-	p, err := script.Compile(text)
-	return err == nil && p.Flags&script.NoWrites != 0
-}
-
 // functionDeclaresNoWrites returns false also if the function is unknown, or if its tablet does not answer.
 func (s *Server) functionDeclaresNoWrites(name []byte) bool {
 	reply, _ := definitions.ReadFunctions(&fanout.Client{Host: s.newHost()}, []byte("list"))
-	libraries, _, _ := resp.Parse(reply)
-	for _, library := range libraries.Elems {
-		functions, _ := library.Lookup("functions")
-		for _, f := range functions.Elems {
-			if its, _ := f.Lookup("name"); bytes.EqualFold(its.Text, name) {
-				flags, _ := f.Lookup("flags")
-				return slices.ContainsFunc(flags.Elems, func(flag resp.Value) bool { return string(flag.Text) == "no-writes" })
-			}
-		}
-	}
-	return false
+	return command.FunctionsWithoutWrites(reply)[strings.ToLower(string(name))]
 }
 
 // writePause writes the lines of INFO about the pause.

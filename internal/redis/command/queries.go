@@ -2,7 +2,9 @@ package command
 
 import (
 	"errors"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -153,6 +155,21 @@ func ChangeFunctions(args [][]byte) [][]byte { return internal("_function", args
 
 // ReadFunctions is like ChangeFunctions for a subcommand that changes nothing.
 func ReadFunctions(args [][]byte) [][]byte { return internal("_functionread", args...) }
+
+// FunctionsWithoutWrites tells for each function in the reply to FUNCTION LIST whether it has the flag no-writes. The names are in lower case.
+func FunctionsWithoutWrites(list []byte) map[string]bool {
+	all := map[string]bool{}
+	libraries, _, _ := resp.Parse(list)
+	for _, library := range libraries.Elems {
+		functions, _ := library.Lookup("functions")
+		for _, f := range functions.Elems {
+			name, _ := f.Lookup("name")
+			flags, _ := f.Lookup("flags")
+			all[strings.ToLower(string(name.Text))] = slices.ContainsFunc(flags.Elems, func(flag resp.Value) bool { return string(flag.Text) == "no-writes" })
+		}
+	}
+	return all
+}
 
 // Libraries are all libraries of functions in a tablet, and the number of their changes.
 type Libraries struct {

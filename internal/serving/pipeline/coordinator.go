@@ -36,6 +36,8 @@ type Rules struct {
 	Enclose bool
 	// Edges lets those before the first write and after the last one join it too.
 	Edges bool
+	// NoWrites makes reads of the scripts and functions that have the flag no-writes.
+	NoWrites bool
 	// Tries lets a write that waits for data share a request with other writes.
 	Tries bool
 }
@@ -72,6 +74,7 @@ func Moving(slots *slot.Map, cmd *request.Command) bool {
 
 // placeAtCoordinator gives a whole command to the coordinator.
 func (p *Plan) placeAtCoordinator(k *call, cmd *request.Command, size int, o Options) {
+	k.dropGuess(cmd) // the coordinator would go on with the later commands
 	k.place, k.coordinated, p.scattered = p.join(cmd, size, o), true, true
 }
 

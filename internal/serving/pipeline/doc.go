@@ -46,7 +46,7 @@
 //   - A request that has ended with a Failure is never used again, because the node may still read it.
 //
 // The files: plan groups the commands; run has the requests and their ends; divide cuts a command by tablets, and
-// reply joins the replies; moved plans anew after a split; scripts supplies the texts of scripts; connection has
+// reply joins the replies; moved plans anew after a split; scripts supplies the texts of scripts, and no_writes makes reads of some; connection has
 // the rules for failures and timeouts; order makes writes wait for other tablets, and independent exempts calls of one script; coordinator chooses the commands for
 // the coordinator; look makes divided reads atomic, and floors saves most second looks; reads divides transactions; blocking divides the commands that wait for data, and
 // tries lets them join other writes.

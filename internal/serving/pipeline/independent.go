@@ -17,16 +17,20 @@ import (
 // askEvery is the least time between two questions of a node for the text of a script.
 const askEvery = 100 * time.Millisecond
 
-// Verdicts remembers which scripts are confined, for up to maxUses of them. If a node knows only the SHA1 of a script, it asks for the text,
+// Verdicts remembers which scripts are confined or have the flag no-writes, for up to maxUses of them. If a node knows only the SHA1 of a script, it asks for the text,
 // and no client waits for that: the calls keep their order meanwhile.
 //
 // A node has one Verdicts for all its plans. The zero value is ready for use, by any goroutine.
 type Verdicts struct {
-	mu       sync.Mutex
-	confined map[script.Digest]bool
-	next     time.Duration // of the next question
-	fetched  []byte        // the latest text that has arrived, until it is examined
+	functions functionFlags
+
+	mu      sync.Mutex
+	scripts map[script.Digest]verdict
+	next    time.Duration // of the next question
+	fetched []byte        // the latest text that has arrived, until it is examined
 }
+
+type verdict struct{ confined, noWrites bool }
 
 // Ended implements request.Owner for the question.
 func (v *Verdicts) Ended(q *request.Request) {
@@ -39,24 +43,24 @@ func (v *Verdicts) Ended(q *request.Request) {
 }
 
 // find returns the verdict on a script, if it is known, and takes the text that has arrived.
-func (v *Verdicts) find(d script.Digest) (confined, known bool, fetched []byte) {
+func (v *Verdicts) find(d script.Digest) (found verdict, known bool, fetched []byte) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	confined, known = v.confined[d]
+	found, known = v.scripts[d]
 	fetched, v.fetched = v.fetched, nil
-	return confined, known, fetched
+	return found, known, fetched
 }
 
 // examine records and returns the verdict on a script.
-func (v *Verdicts) examine(text []byte) bool {
-	d, confined := script.DigestOf(text), command.Confined(text)
+func (v *Verdicts) examine(text []byte) verdict {
+	d, found := script.DigestOf(text), verdict{command.Confined(text), script.DeclaresNoWrites(text)}
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if v.confined == nil || len(v.confined) == maxUses {
-		v.confined = map[script.Digest]bool{}
+	if v.scripts == nil || len(v.scripts) == maxUses {
+		v.scripts = map[script.Digest]verdict{}
 	}
-	v.confined[d] = confined
-	return confined
+	v.scripts[d] = found
+	return found
 }
 
 // mayAsk reports whether it is time for another question.
@@ -72,11 +76,17 @@ func (v *Verdicts) mayAsk(now time.Duration) bool {
 
 // confined reports whether a script is known to be confined. text may be nil.
 func (p *Plan) confined(d script.Digest, text []byte) bool {
+	found, _ := p.verdictOn(d, text)
+	return found.confined
+}
+
+// verdictOn returns the verdict on a script, or the zero one, and whether the node had it before. text may be nil.
+func (p *Plan) verdictOn(d script.Digest, text []byte) (found verdict, known bool) {
 	v := p.host.Verdicts()
-	confined, known, fetched := v.find(d)
+	found, known, fetched := v.find(d)
 	if fetched != nil {
 		v.examine(fetched)
-		return p.confined(d, text)
+		return p.verdictOn(d, text)
 	}
 	if text == nil {
 		text = p.texts[d]
@@ -84,13 +94,13 @@ func (p *Plan) confined(d script.Digest, text []byte) bool {
 	switch {
 	case known:
 	case text != nil:
-		return v.examine(text)
+		return v.examine(text), false
 	case v.mayAsk(p.host.Now()):
 		q := p.about(Home(p.host.Slots(), d), AskText(d))
 		q.Owner = v
 		p.host.Start(q)
 	}
-	return confined
+	return found, known
 }
 
 // keepsToItsKeys reports whether a command is known to use only the keys that it names.

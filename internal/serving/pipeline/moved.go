@@ -81,7 +81,7 @@ func (p *Plan) replanCall(k *call) {
 		o = old.options()
 	}
 	cmd.Enclosed = 0
-	*k = call{coordinated: k.coordinated, misses: k.misses}
+	*k = call{coordinated: k.coordinated, misses: k.misses, guessed: k.guessed}
 	tablet, one := TabletOf(p.slots, cmd)
 	switch {
 	case k.coordinated:

@@ -91,6 +91,8 @@ type Plan struct {
 	enclosing []*Run // the runs with reads among their writes
 	trailing  []*Run // the runs of reads that may join the writes before them
 
+	scripts   bool // a script was added, and makeReads has not looked at it
+	guessing  bool // a call of a function has become a read
 	begun     bool // a run has ended
 	moved     bool // the rest has to be planned anew
 	scattered bool // commands need the coordinator or wait for other tablets, so gather may find a better plan
@@ -105,6 +107,7 @@ type call struct {
 	coordinated bool  // the coordinator executes the command
 	waited      bool  // the command is a write that takes a further wave, because it waits for other tablets
 	spread      bool  // the command is in a Spread request, and its keys lie in several tablets
+	guessed     bool  // the command is an FCALL that has become a read
 	misses      uint8 // second looks that have found a change
 }
 
@@ -154,6 +157,7 @@ func (p *Plan) Empty() bool { return len(p.calls) == 0 }
 // command cannot be divided, and there is no coordinator. The plan refers to the arguments until Clear.
 func (p *Plan) Add(cmd *request.Command, size int, o Options) (c Call, ok bool) {
 	p.followAttempt()
+	p.scripts = p.scripts || cmd.Spec.IsScript()
 	first, last, step := cmd.Spec.KeyRange(cmd.Args)
 	if at := cmd.Spec.TargetOf(cmd.Args); first > last && at > 0 { // the number of the other keys is invalid
 		first, last, step = at, at, 1
@@ -249,7 +253,7 @@ func (p *Plan) place(tablet uint32, wave int, cmd *request.Command, size int, o 
 		p.takeLeading(r, wave, cmd, size, o)
 	}
 	earliest := wave
-	if r == nil || r.wave < wave || !r.takes(write, size, o) {
+	if r == nil || r.wave < wave || !r.takes(write, size, o) || p.guessing && r.endsWithScript() && !cmd.Spec.IsScript() {
 		if r != nil {
 			wave = max(wave, r.wave+1)
 		}
@@ -388,6 +392,9 @@ func (p *Plan) prepare() {
 	if p.conn.step != (step{}) {
 		p.conn.endStep(p.host)
 	}
+	if p.scripts {
+		p.makeReads()
+	}
 	if p.looked {
 		p.compareLooks()
 	}
@@ -435,6 +442,7 @@ func (p *Plan) Clear(release func(value []byte)) {
 	p.clearWaves()
 	clear(p.calls)
 	p.calls, p.texts, p.begun, p.moved = p.calls[:0], nil, false, false
+	p.scripts, p.guessing = false, false
 	for i, r := range p.runs[:p.used] {
 		for _, value := range r.values {
 			if value != nil {

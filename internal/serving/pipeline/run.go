@@ -175,6 +175,9 @@ func (p *Plan) Ended(r *Run) {
 	if r.offered {
 		r.own = q.Replies
 	}
+	if p.guessing {
+		p.checkGuesses(r)
+	}
 	if slices.ContainsFunc(q.Replies, fromScript) {
 		p.resolve(r)
 	}
