@@ -42,7 +42,7 @@ func (a *app) ca() *cobra.Command {
 		var all admin.Authorities
 		if dir != "" {
 			all, err = authority.Read(dir)
-		} else if all, err = askAuthorities(cmd, t, "QUORD.CA"); client.LacksAuthority(err) {
+		} else if all, err = askAuthorities(cmd, t, "QUORD.CA"); client.LacksAuthority(err) && (t.url.TLS == nil || t.url.TLS.RootCAs == nil) {
 			all, err = a.askWithOwnAuthority(cmd, t)
 		}
 		if err != nil {

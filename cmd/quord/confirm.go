@@ -116,7 +116,7 @@ func (a *app) announce(ctx context.Context, s *step, preview func() (string, err
 
 // mention prints a cost on the terminal, if a person may be there. It is for the steps that neither ask nor wait.
 func (a *app) mention(loss string) {
-	if a.screen != nil {
+	if a.screen != nil && !a.onlyJSON {
 		writeCost(a.screen, escaped(loss), "")
 	}
 }

@@ -91,7 +91,7 @@ func TestJSONBehindATerminal(t *testing.T) {
 	}
 	for _, verb := range []string{
 		"put k v", "export keys.jsonl", "export keys.rdb", "import keys.jsonl", "ca rotate", "ca rotate --finish", "slowlog --count 1 --count 2",
-		"del --match * --dry-run", "del --match *", "ledger add s",
+		"del --match * --dry-run", "del --match * --yes", "ledger add s --yes",
 	} {
 		if out := run(verb); !json.Valid([]byte(out)) {
 			t.Errorf("%s prints:\n%s", verb, out)

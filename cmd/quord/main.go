@@ -45,6 +45,7 @@ type app struct {
 	open     openFunc
 	atShell  bool      // see typedAtShell
 	screen   io.Writer // see watchedTerminal; may be nil
+	onlyJSON bool      // see keepToJSON
 
 	overridden []string // see checkRepeated
 	yes        bool     // --yes of a step

@@ -11,7 +11,8 @@ import (
 const maxRemarks = 64 << 10
 
 // keepToJSON keeps other lines out of the output of --json. Behind `docker exec -t` or `ssh -t`, a program reads one stream, in which the
-// terminal has mixed the output, the errors and the screen. The result, if not nil, has replaced standard error.
+// terminal has mixed the output, the errors and the screen. Only the warning before a step that cannot be undone stays, which --yes
+// skips. The result, if not nil, has replaced standard error.
 func (a *app) keepToJSON(cmd *cobra.Command) *heldRemarks {
 	isSet := func(name string) bool {
 		set, _ := cmd.Flags().GetBool(name) // false for a verb without the flag
@@ -20,7 +21,7 @@ func (a *app) keepToJSON(cmd *cobra.Command) *heldRemarks {
 	if !isSet("json") || !isTerminal(a.out) {
 		return nil
 	}
-	a.screen = nil
+	a.onlyJSON = !a.atShell
 	endless := isSet("follow") || cmd.Name() == "follow" || cmd.Name() == "dev" // standard error is their log
 	if a.atShell || endless || !isTerminal(a.err) {
 		return nil
