@@ -44,6 +44,11 @@ func TestChangingServersBackAndForth(t *testing.T) {
 		f.serve(redis, "1", "INCR n")
 		f.serve(quord, "1", "GET n") // a trial
 		f.serve(redis, "2", "INCR n")
+		f.env = []string{"QUORD_SAVE_AND_EXIT=true"}
+		if f.run(quord, 0, "nothing to save"); f.read("quord-node.before-import/node.key") != "" {
+			f.Error("the way back has retired the node")
+		}
+		f.env = nil
 		f.serve(quord, "3", "INCR n")
 		if f.read("quord-node.before-import/node.key") == "" {
 			f.Error("the node of the trial is not kept")
@@ -210,4 +215,29 @@ func TestAnArchiveOverTheVolume(t *testing.T) {
 	f.must(os.RemoveAll(filepath.Join(f.dir, "data/quord-node")))
 	unpack("archive", "data")
 	f.serve(redisServer+"--dir data", "old", "GET k")
+}
+
+// A stop saves if somebody has removed the file of the latest save, in the same run or before it.
+func TestAStopReplacesAMissingFile(t *testing.T) {
+	f := newFixture(t)
+	for _, commands := range []string{"SET k value; SAVE", "SELECT 0"} {
+		n := f.start(redisServer)
+		f.want("OK", commands)
+		f.must(os.Remove(filepath.Join(f.dir, "dump.rdb")))
+		if f.stop(n); !strings.Contains(f.read("dump.rdb"), "value") {
+			t.Fatalf("after %s, the stop has not saved:\n%s", commands, f.read(f.log))
+		}
+	}
+}
+
+// A stop dismisses the client of a backup, and so must not wait for its cut.
+func TestAStopDuringABackupSaves(t *testing.T) {
+	f := newFixture(t)
+	n := f.start(redisServer)
+	f.want("OK", "SET k value")
+	f.do(f.client(), "QUORD.BACKUP CUT 7")
+	f.want("ERR another backup", "QUORD.BACKUP CUT 9")
+	if f.stop(n); !strings.Contains(f.read("dump.rdb"), "value") {
+		t.Errorf("the stop has not saved:\n%s", f.read(f.log))
+	}
 }

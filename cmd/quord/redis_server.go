@@ -144,6 +144,10 @@ func (a *app) runStandalone(ctx context.Context, s *redisconf.Settings, out io.W
 		return fmt.Errorf("%s has no %s to save: give the same settings as to the server", s.Shown["dir"], redisconf.NodeDir)
 	}
 	dir, err := standalone.OpenDir(s.Node.Dir, s.Files)
+	if errors.Is(err, standalone.ErrFilesHaveAll) {
+		log.Info(standalone.ErrFilesHaveAll.Error())
+		return checkImageDir(s)
+	}
 	if err != nil {
 		return err
 	}
@@ -156,18 +160,19 @@ func (a *app) runStandalone(ctx context.Context, s *redisconf.Settings, out io.W
 	removePID := func() {}
 	defer func() { removePID() }()
 	if s.SaveAndExit {
-		if err := saveAndExit(ctx, s.Node, dir, log); err != nil || s.ImageDir == "" {
+		if err := saveAndExit(ctx, s.Node, dir, log); err != nil {
 			return err
 		}
-		return fmt.Errorf("the data is saved in %s, but the settings of the image name %s: if your Redis reads that, move the files there first",
-			s.Shown["dir"], s.ImageDir)
+		return checkImageDir(s)
 	}
 	var dump *server.Dump
 	if s.Node.BackupTo == "" {
 		save := func(ctx context.Context, connect func() net.Conn, job operator.Job) (time.Time, error) {
 			return dir.Save(ctx, connect, job, log)
 		}
-		dump = server.NewDump(server.DumpConfig{Write: save, Unsaved: dir.Unsaved, Points: s.SavePoints, SavedAt: dir.SavedAt(), RanBefore: dir.RanBefore})
+		dump = server.NewDump(server.DumpConfig{
+			Write: save, Unsaved: dir.Unsaved, LacksFile: dir.LacksFile, Points: s.SavePoints, SavedAt: dir.SavedAt(), RanBefore: dir.RanBefore,
+		})
 	}
 	serving, shutdown := context.WithCancel(ctx)
 	defer shutdown()
@@ -191,6 +196,15 @@ func (a *app) runStandalone(ctx context.Context, s *redisconf.Settings, out io.W
 		dir.MarkSaved()
 	}
 	return err
+}
+
+// checkImageDir returns an error if Redis may look for its files in another directory.
+func checkImageDir(s *redisconf.Settings) error {
+	if s.ImageDir == "" {
+		return nil
+	}
+	return fmt.Errorf("the data is saved in %s, but the settings of the image name %s: if your Redis reads that, move the files there first",
+		s.Shown["dir"], s.ImageDir)
 }
 
 // saveAndExit runs the node without clients, until it has written the files of Redis.

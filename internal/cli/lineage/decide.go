@@ -55,7 +55,9 @@ func (r *Record) age(v View) age {
 		return notNewer
 	case now.Time == then.Time && now.AppendOnly:
 		return unknown
-	case then.Time != 0 && now.Time > then.Time, now.Time >= max(then.Time, r.Began):
+	case then.Time != 0 && now.Time > then.Time && !then.AppendOnly: // the commands of an append-only file are later than its time
+		return newer
+	case now.Time >= max(then.Time, r.Began):
 		return newer
 	}
 	return notNewer
@@ -73,7 +75,7 @@ type Save struct {
 func (r *Record) Plan(v View, replaced []string) (s Save) {
 	touched, changed := r.Beyond(v, Touched), r.Beyond(v, PutBack)
 	for _, name := range replaced {
-		if !v.Files[name].Saved || slices.Contains(touched, name) {
+		if !v.Files[name].Saved || r.Known[name].Doubtful || slices.Contains(touched, name) {
 			s.Keep = append(s.Keep, name)
 		}
 		if slices.Contains(changed, name) {

@@ -3,11 +3,12 @@ package lineage
 import (
 	"maps"
 	"slices"
+	"time"
 )
 
 // Record is what a node knows of the files of Redis. The zero value is that of a node from before release 0.7.0.
 type Record struct {
-	// Whole is set if the record has existed since before the node's first start. Only then does the Mark count.
+	// Whole is set if the record has existed since before the node's first start. Only then does the Mark prove anything.
 	Whole bool `json:"whole"`
 	// Key is the node's key at the latest Notice.
 	Key File `json:"key"`
@@ -24,6 +25,8 @@ type Record struct {
 type Known struct {
 	File
 	Standing Standing `json:"standing"`
+	// Doubtful is set if the file may have been put back without a trace. That stops nothing, but a save keeps the file.
+	Doubtful bool `json:"doubtful"`
 }
 
 // Standing tells how a file relates to the node. The numbers are stored.
@@ -62,18 +65,19 @@ func (r *Record) Start(v View, stored Mark) Mark {
 		*r = Record{}
 	}
 	if !r.Whole || stored != Unwritten && stored != Saved {
-		r.notice(v, Touched, PutBack)
+		r.notice(v, Touched, PutBack, stored != Saved)
 		return Written
 	}
-	r.notice(v, InPlace, InPlace) // the node has the data of its files, so there is nothing to put back
+	r.notice(v, InPlace, InPlace, false) // the node has the data of its files, so there is nothing to put back
 	return stored
 }
 
 // Notice takes note of the files while the node runs. It overlooks what a backup by a hard link does.
-func (r *Record) Notice(v View) { r.notice(v, InPlace, PutBack) }
+func (r *Record) Notice(v View) { r.notice(v, InPlace, PutBack, true) }
 
-// notice gives known files the standing touched or rewritten, unless the same has happened to the whole volume.
-func (r *Record) notice(v View, touched, rewritten Standing) {
+// notice gives known files the standing touched or rewritten, unless the same has happened to the whole volume. Only if unsaved
+// is set does a change of all owners make them doubtful, because some platforms make one at every start.
+func (r *Record) notice(v View, touched, rewritten Standing, unsaved bool) {
 	if r.Known == nil {
 		r.Known = map[string]Known{}
 	}
@@ -81,20 +85,25 @@ func (r *Record) notice(v View, touched, rewritten Standing) {
 	if volume.Digest == "" {
 		volume = v.Key
 	}
-	copied := volume.Inode != v.Key.Inode || volume.Changed != v.Key.Changed
+	copied := volume.Inode != v.Key.Inode || volume.Modified != v.Key.Modified
+	handled := copied || volume.Changed != v.Key.Changed // also by `chown -R`, which hides a `cp -p`
 	for name, f := range v.Files {
 		k := r.Known[name]
+		rounded := handled && time.Duration(f.Modified-k.Modified).Abs() < time.Second // as by tar
 		switch {
 		case k.Digest != f.Digest && (f.Saved || f.Listed && !r.Whole):
-			k.Standing = InPlace
+			k.Standing, k.Doubtful = InPlace, f.Saved
 		case k.Digest != f.Digest:
 			continue
-		case k.Modified != f.Modified && volume.Modified == v.Key.Modified, k.Inode != f.Inode && !copied:
+		case k.Modified != f.Modified && !rounded && volume.Modified == v.Key.Modified, k.Inode != f.Inode && !copied:
 			k.Standing = max(k.Standing, rewritten)
-		case k.Changed != f.Changed && !copied:
+		case k.Changed != f.Changed && !handled:
 			k.Standing = max(k.Standing, touched)
+		case k.Changed != f.Changed && !copied && unsaved:
+			k.Doubtful = true
 		}
-		r.Known[name] = Known{f, k.Standing}
+		k.File = f
+		r.Known[name] = k
 	}
 	r.Key = v.Key
 }
@@ -103,9 +112,19 @@ func (r *Record) notice(v View, touched, rewritten Standing) {
 func (r *Record) Wrote(v View, names []string) {
 	maps.DeleteFunc(r.Known, func(name string, _ Known) bool {
 		_, present := v.Files[name]
-		return !present || slices.Contains(names, name)
+		return !present
 	})
 	r.Notice(v)
+	for _, name := range names {
+		if f := v.Files[name]; f.Saved {
+			r.Known[name] = Known{File: f}
+		}
+	}
+}
+
+// Doubtful returns the sorted names of the files that may have been put back. The record must have taken note of v.
+func (r *Record) Doubtful(v View) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(v.Files)), func(name string) bool { return !r.Known[name].Doubtful })
 }
 
 // Beyond returns the sorted names of the files with at least some standing. The record must have taken note of v.

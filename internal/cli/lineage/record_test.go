@@ -1,6 +1,9 @@
 package lineage
 
-import "testing"
+import (
+	"encoding/json"
+	"testing"
+)
 
 func viewOf(key, dump File) View {
 	key.Digest = "key"
@@ -12,25 +15,31 @@ func TestWhatWasPutBack(t *testing.T) {
 	for name, c := range map[string]struct {
 		key, dump        File
 		atStart, running Standing
+		doubtful         bool
 	}{
 		"nothing":                 {},
 		"cp":                      {dump: File{Modified: 1, Changed: 1}, atStart: PutBack, running: PutBack},
 		"rsync -a":                {dump: File{Inode: 1, Changed: 1}, atStart: PutBack, running: PutBack},
 		"cp -p, or a hard link":   {dump: File{Changed: 1}, atStart: Touched},
-		"chown -R":                {key: File{Changed: 1}, dump: File{Changed: 1}},
-		"cp, and chown -R":        {key: File{Changed: 1}, dump: File{Modified: 1, Changed: 1}, atStart: PutBack, running: PutBack},
-		"cp -a of the volume":     {key: File{Changed: 1}, dump: File{Inode: 1, Changed: 1}},
+		"chown -R":                {key: File{Changed: 1}, dump: File{Changed: 1}, doubtful: true},
+		"mv, and chown -R":        {key: File{Changed: 1}, dump: File{Inode: 1, Changed: 1}, atStart: PutBack, running: PutBack},
+		"a second move by tar":    {key: File{Inode: 1, Changed: 1}, dump: File{Inode: 1, Modified: -999e6, Changed: 1}},
+		"cp, and chown -R":        {key: File{Changed: 1}, dump: File{Modified: 1e9, Changed: 1}, atStart: PutBack, running: PutBack},
+		"cp -a of the volume":     {key: File{Inode: 1, Changed: 1}, dump: File{Inode: 1, Changed: 1}},
 		"cp -r of the volume":     {key: File{Inode: 1, Modified: 1, Changed: 1}, dump: File{Inode: 1, Modified: 1, Changed: 1}},
 		"another dump, same time": {dump: File{Digest: "other", Listed: true}, atStart: Foreign, running: Foreign},
 	} {
 		if c.dump.Digest == "" {
-			c.dump.Digest = "dump"
+			c.dump.Digest, c.dump.Saved = "dump", true
 		}
 		before, after := viewOf(File{}, File{Digest: "dump"}), viewOf(c.key, c.dump)
 		started, running := New(before, 0), New(before, 0)
 		started.Start(after, Written)
 		running.Notice(after)
 		started.Start(after, Written) // the next start remembers
+		if kept := len(started.Plan(after, []string{"dump"}).Keep) > 0; kept != (c.doubtful || c.atStart > InPlace) {
+			t.Errorf("%s: a save keeps the file: %t", name, kept)
+		}
 		for least := Touched; least <= Foreign; least++ {
 			if len(started.Beyond(after, least)) > 0 != (c.atStart >= least) || len(running.Beyond(after, least)) > 0 != (c.running >= least) {
 				t.Errorf("%s: a start has %+v, and a running node %+v", name, started.Known, running.Known)
@@ -70,6 +79,41 @@ func TestVerdicts(t *testing.T) {
 			if old.Decide(v, old.Start(v, stored)) != Serve || other.Decide(v, other.Start(v, stored)) != Serve {
 				t.Errorf("%s: a node without its record does not start", name)
 			}
+		}
+	}
+}
+
+// The time of an append-only file is that of its base. A dump from after that may still lack its later commands.
+func TestADumpAfterAnAppendOnlyImport(t *testing.T) {
+	first := viewOf(File{}, File{Digest: "first"})
+	first.Data = Data{Digest: "first", Size: 10, Time: 100, AppendOnly: true}
+	stored, err := json.Marshal(New(first, 200))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for at, want := range map[int64]Verdict{199: Serve, 200: Import} {
+		var r Record
+		if err := json.Unmarshal(stored, &r); err != nil {
+			t.Fatal(err)
+		}
+		v := viewOf(File{}, File{Digest: "later"})
+		v.Data = Data{Time: at, ByRedis: true}
+		if got := r.Decide(v, r.Start(v, Unwritten)); got != want {
+			t.Errorf("a dump of the time %d: got %d, want %d", at, got, want)
+		}
+	}
+}
+
+// Kubernetes may change all owners at every start. After a stop that has saved, that must not leave one more dump each time.
+func TestNewOwnersAfterAStopKeepNothing(t *testing.T) {
+	before := viewOf(File{}, File{Digest: "dump", Saved: true})
+	after := viewOf(File{Changed: 1}, File{Digest: "dump", Changed: 1, Saved: true})
+	for _, whole := range []bool{false, true} {
+		r := New(before, 0)
+		r.Whole = whole
+		r.Start(after, Saved)
+		if kept := r.Plan(after, []string{"dump"}).Keep; len(kept) > 0 {
+			t.Errorf("whole: %t, and a save keeps %v", whole, kept)
 		}
 	}
 }

@@ -35,7 +35,7 @@ type Data struct {
 	// Time is the Unix time in the first part, or 0 if it has none.
 	Time int64 `json:"time"`
 	// AppendOnly is set for an append-only file.
-	AppendOnly bool `json:"-"`
+	AppendOnly bool `json:"append_only"`
 	// ByRedis is set if a Redis has written some of it.
 	ByRedis bool `json:"-"`
 	// Empty is set if it has no key and no command.

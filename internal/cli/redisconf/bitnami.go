@@ -82,6 +82,7 @@ func (im *image) readBitnami(server string) {
 	im.MakeDir, im.needsPassword = im.dir, !isYes(im.value("ALLOW_EMPTY_PASSWORD"))
 	instead, before, after := bitnamiFiles(server)
 	if include(instead) {
+		im.mountedConf = instead
 		if name, _ := get("PASSWORD"); name != "" {
 			im.Warnings = append(im.Warnings, name+" has no effect beside "+instead+", as in Bitnami's image")
 		}
@@ -119,7 +120,11 @@ func (im *image) followDataDir(name, value string) {
 
 // checkOpen refuses a default user without a password, as Bitnami's image does. A node that has run before must start again.
 func (l *loader) checkOpen() error {
-	const problem = "the user default has no password, which Bitnami's image refuses: set REDIS_PASSWORD, or ALLOW_EMPTY_PASSWORD=yes"
+	advice := "set REDIS_PASSWORD, or"
+	if l.mountedConf != "" {
+		advice = "add requirepass to " + l.mountedConf + ", beside which REDIS_PASSWORD has no effect, or set"
+	}
+	problem := "the user default has no password, which Bitnami's image refuses: " + advice + " ALLOW_EMPTY_PASSWORD=yes"
 	switch {
 	case !l.needsPassword:
 	case node.Exists(filepath.Join(l.dir, NodeDir)):

@@ -1,6 +1,7 @@
 package redisconf
 
 import (
+	"fmt"
 	"strconv"
 	"strings"
 
@@ -37,4 +38,13 @@ func (l *loader) completePoints(wanted bool) {
 	case !l.hasPoints, len(l.SavePoints) == 0 && l.Files.AppendOnly:
 		l.SavePoints = defaultPoints
 	}
+}
+
+// shownPoints returns the value for CONFIG GET.
+func (l *loader) shownPoints() string {
+	var points []string
+	for _, p := range l.SavePoints {
+		points = append(points, fmt.Sprint(p.Seconds, p.Changes))
+	}
+	return strings.Join(points, " ")
 }

@@ -71,6 +71,8 @@ type Files struct {
 	Valkey bool
 	// OfImage is set if one of the names comes from the settings of an image.
 	OfImage bool
+	// Leaving is set if the user goes back to Redis. Such a start imports nothing.
+	Leaving bool
 }
 
 // loader translates directives into Settings.
@@ -86,6 +88,7 @@ type loader struct {
 	supervised bool
 	// needsPassword is set where the replaced image does not start without a password.
 	needsPassword bool
+	mountedConf   string   // "", or the file that the image reads in the place of its variables
 	hasPoints     bool     // there was a directive save
 	disabled      []string // commands that no user may send
 }
@@ -227,7 +230,8 @@ func (l *loader) complete(environ []string) (err error) {
 		}
 	}
 	l.Temporary = l.Temporary && !l.hasDir
-	l.completePoints(autoSave && !l.Temporary)
+	l.completePoints(autoSave && !l.Temporary && l.Node.BackupTo == "")
+	l.Files.Leaving = l.SaveAndExit
 	if l.SaveAndExit { // its user waits for the outcome
 		l.Daemonize, l.LogFile, l.Warnings, l.Ignored = false, "", nil, nil
 	}
@@ -240,7 +244,7 @@ func (l *loader) complete(environ []string) (err error) {
 		"dir": dir, "port": l.port, "bind": strings.Join(l.hosts, " "), "protected-mode": map[bool]string{true: "yes", false: "no"}[l.Protected],
 		"unixsocket": l.Node.UnixSocket, "unixsocketperm": fmt.Sprintf("%o", l.Node.UnixSocketPerm),
 		"aclfile": l.aclFile, "logfile": l.LogFile, "pidfile": l.PIDFile,
-		"dbfilename": l.Files.RDB, "appendfilename": l.Files.AOF, "appenddirname": l.Files.AOFDir,
+		"dbfilename": l.Files.RDB, "appendfilename": l.Files.AOF, "appenddirname": l.Files.AOFDir, "save": l.shownPoints(),
 	}
 	return err
 }

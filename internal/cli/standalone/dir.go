@@ -44,6 +44,7 @@ type Dir struct {
 	overlaid, prepared bool
 
 	lineage lineage.Record
+	ownRuns []lineage.Run // those that had files after the latest change by this process
 	writes  writeMark
 	rename  func(from, to string) error // for the files of Redis; tests let it fail
 }
@@ -83,6 +84,7 @@ func OpenDir(path string, files redisconf.Files) (_ *Dir, err error) {
 		err = syncPath(path)
 	}
 	if err == nil && !retired {
+		d.ownRuns = d.runs()
 		return d, nil
 	}
 	if err := errors.Join(err, d.Close()); err != nil {

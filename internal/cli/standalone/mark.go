@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -76,11 +77,26 @@ func (d *Dir) Unsaved() bool {
 	return d.writes.mark == lineage.Written
 }
 
+// LacksFile reports whether the node may have taken writes since its import, and a file that Redis would load is missing.
+func (d *Dir) LacksFile() bool {
+	d.writes.mu.Lock()
+	defer d.writes.mu.Unlock()
+	if d.writes.mark == lineage.Unwritten {
+		return false
+	}
+	names := []string{d.redis.RDB}
+	if d.redis.AppendOnly {
+		names = []string{d.redis.manifest(), d.redis.base()}
+	}
+	present := d.redis.loadable()
+	return slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(present, name) })
+}
+
 // MarkSaved records that the files of Redis have all writes. The node must take no further ones in this process.
 func (d *Dir) MarkSaved() {
 	d.writes.mu.Lock()
 	defer d.writes.mu.Unlock()
-	if d.writes.mark == lineage.Written && d.lineage.Whole {
+	if d.writes.mark == lineage.Written {
 		_ = d.writes.set(lineage.Saved) // without the mark, the next stop saves again
 	}
 }

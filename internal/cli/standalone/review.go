@@ -1,6 +1,7 @@
 package standalone
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -22,6 +23,9 @@ const (
 	// retiredSuffix is added to the name of a node that a new import replaces.
 	retiredSuffix = ".before-import"
 )
+
+// ErrFilesHaveAll is returned by OpenDir instead of a new import, if the user goes back to Redis.
+var ErrFilesHaveAll = errors.New("the files of Redis are newer than the node, which has taken no write, so there is nothing to save")
 
 // beginLineage stores the record and the mark of a node that does not exist yet.
 func (d *Dir) beginLineage() error {
@@ -57,6 +61,9 @@ func (d *Dir) decide() (lineage.View, lineage.Verdict, error) {
 func (d *Dir) review() (retired bool, _ error) {
 	v, verdict, err := d.decide()
 	d.overlaid = d.lineage.IsOverlaid(d.runs())
+	if err == nil && d.overlaid { // the mark is that of the copy, and the store may have later writes
+		err = d.writes.set(lineage.Written)
+	}
 	switch {
 	case err != nil:
 		return false, err
@@ -66,6 +73,9 @@ func (d *Dir) review() (retired bool, _ error) {
 	case d.redis.Ignore:
 		d.ignored = d.lineage.Beyond(v, lineage.Touched)
 		return false, d.dismiss(v)
+	case verdict == lineage.Import && d.redis.Leaving:
+		_, err := d.redis.loaded()
+		return false, cmp.Or(err, ErrFilesHaveAll)
 	case verdict == lineage.Import:
 		return true, d.retire()
 	}
@@ -128,6 +138,9 @@ func (d *Dir) checkNewFiles(nodeIsEmpty func() bool, log *slog.Logger) error {
 	}
 	if files := d.lineage.Beyond(v, lineage.Touched); len(files) > 0 {
 		log.Warn("files of Redis have appeared or changed since the first start, and are not loaded: `quord import FILE` adds their keys",
+			"files", files, "to_load_them_instead", "stop the server, and move "+d.Path+" away")
+	} else if files := d.lineage.Doubtful(v); slices.ContainsFunc(files, d.redis.hasData) && nodeIsEmpty() {
+		log.Warn("the node has no keys, but these files have data. If they were put back, they are not loaded; the next save keeps them",
 			"files", files, "to_load_them_instead", "stop the server, and move "+d.Path+" away")
 	}
 	return nil

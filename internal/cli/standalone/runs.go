@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/quorddb/quord/internal/cli/lineage"
 )
@@ -29,6 +30,7 @@ func (d *Dir) runs() (all []lineage.Run) {
 func (d *Dir) nextRun() error {
 	path := func(r lineage.Run) string { return filepath.Join(d.Path, fmt.Sprintf(runFormat, r.Number, r.Key)) }
 	earlier := d.runs()
+	defer func() { d.ownRuns = d.runs() }()
 	next := d.lineage.NextRun(earlier)
 	if err := d.storeLineage(); err != nil {
 		return err
@@ -40,9 +42,15 @@ func (d *Dir) nextRun() error {
 	return err
 }
 
+// isOverlaidNow reports whether a copy was put over the directory while the node runs. The record of the copy must then stay, so that the
+// next start notices it too.
+func (d *Dir) isOverlaidNow() bool {
+	return slices.ContainsFunc(d.runs(), func(r lineage.Run) bool { return !slices.Contains(d.ownRuns, r) })
+}
+
 // Stopped records that the node has stopped, so that a copy from its run differs from the directory.
 func (d *Dir) Stopped() {
-	if d.prepared {
+	if d.prepared && !d.isOverlaidNow() {
 		_ = d.nextRun() // without it, only such a copy goes unnoticed
 	}
 }

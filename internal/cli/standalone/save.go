@@ -20,8 +20,8 @@ import (
 	"github.com/quorddb/quord/internal/storage/store"
 )
 
-// Save writes one moment of the node into the files that Redis loads, and returns its time. After an error, each of these files is still
-// whole. Only one call may run at a time.
+// Save writes one moment of the node into the files that Redis loads, and returns its time, also with an error after that moment.
+// After an error, each of these files is still whole. Only one call may run at a time.
 func (d *Dir) Save(ctx context.Context, connect func() net.Conn, job operator.Job, log *slog.Logger) (_ time.Time, err error) {
 	defer func() {
 		if err != nil {
@@ -46,7 +46,7 @@ func (d *Dir) Save(ctx context.Context, connect func() net.Conn, job operator.Jo
 		return err
 	})
 	if err != nil {
-		return time.Time{}, err
+		return cut.At, err
 	}
 	log.Info("DB saved on disk", "file", d.redis.at(d.redis.RDB), "keys", file.Keys, "for", file.Servers())
 	if file.LacksIndexes {

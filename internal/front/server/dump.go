@@ -19,20 +19,25 @@ type Dump struct {
 	stopped  bool          // guarded by stopTurn
 
 	mu      sync.Mutex
-	last    lastSave  // guarded by mu
-	pending bool      // guarded by mu: a save is under way or has failed, so a backup must not change LASTSAVE
-	rewrite lastSave  // guarded by mu: the latest BGREWRITEAOF
-	ended   time.Time // guarded by mu: the end of the latest attempt, or the start
+	last    lastSave      // guarded by mu
+	pending bool          // guarded by mu: a save is under way or has failed, so a backup must not change LASTSAVE
+	rewrite lastSave      // guarded by mu: the latest BGREWRITEAOF
+	ended   time.Time     // guarded by mu: the end of the latest attempt, or the start
+	took    time.Duration // guarded by mu: the work of the latest unasked save, without its wait behind a backup
+	cut     string        // guarded by mu: the id of the latest cut that a client has got, or ""
 	// earlier counts the writes that the statistics lack, and saved all writes before the latest save. Both are guarded by mu.
 	earlier, saved uint64
 }
 
 // DumpConfig describes the files of a Dump.
 type DumpConfig struct {
-	// Write writes the files, and returns the time of their content. connect returns a connection that has all rights.
+	// Write writes the files, and returns the time of their content, also if it fails after that time. connect returns
+	// a connection that has all rights.
 	Write func(ctx context.Context, connect func() net.Conn, job operator.Job) (time.Time, error)
 	// Unsaved is false if the files are known to have all writes.
 	Unsaved func() bool
+	// LacksFile is true if a stop must save because somebody has removed a file.
+	LacksFile func() bool
 	// Points are the save points. Without any, the node saves only when a client asks.
 	Points []SavePoint
 	// SavedAt is the Unix time of the present file, or 0.
@@ -81,6 +86,9 @@ func (d *Dump) Save(ctx context.Context, job operator.Job) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.ended = time.Now()
+	if job.Unasked && !at.IsZero() {
+		d.took = d.ended.Sub(at)
+	}
 	switch {
 	case err == nil:
 		d.last, d.pending, d.saved = lastSave{at: at.Unix(), seconds: int64(time.Since(began).Seconds()), status: "ok"}, false, writes

@@ -45,15 +45,15 @@ func (c *session) emit(b *batch, start time.Time) error {
 		}
 		if k.partlyMuted {
 			if err := c.putUnmuted(b, k, reply); err != nil {
-				return c.trail.abandoned(b.calls[i+1:], err)
+				return c.abandon(b.calls[i+1:], &counting, err)
 			}
 		} else if !k.muted {
 			if err := c.put(b, reply, k.entry.listsKeys); err != nil {
-				return c.trail.abandoned(b.calls[i+1:], err)
+				return c.abandon(b.calls[i+1:], &counting, err)
 			}
 			if value != nil {
 				if err := c.putValue(b, value); err != nil {
-					return c.trail.abandoned(b.calls[i+1:], err)
+					return c.abandon(b.calls[i+1:], &counting, err)
 				}
 			}
 		}
@@ -70,6 +70,17 @@ func (c *session) emit(b *batch, start time.Time) error {
 		c.last.Store(b.calls[len(b.calls)-1].entry)
 	}
 	return nil
+}
+
+// abandon accounts for the calls whose replies cannot be sent, and returns err. They count, because a Dump must know of every write.
+func (c *session) abandon(calls []call, counting *callCount, err error) error {
+	for i := range calls {
+		if k := &calls[i]; !k.queued && !k.rejected {
+			counting.add(k.entry, nil)
+		}
+	}
+	counting.end()
+	return c.trail.abandoned(calls, err)
 }
 
 // replyOf returns the reply to a call as RESP3, and the value that follows it, if any. It executes the call first if that

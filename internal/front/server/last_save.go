@@ -75,10 +75,18 @@ func bgRewriteAOF(c *session, _ [][]byte, out []byte) []byte {
 	return resp.AppendSimple(out, "Background append only file rewriting started")
 }
 
-// yieldToCut ends an unasked save if a client's command asks for the cut of a backup. Call resume after the command.
-func yieldToCut(c *session, args [][]byte) (resume func()) {
+// yieldToCut ends an unasked save if a client's command asks for the cut of a backup. Call resume with its reply.
+func yieldToCut(c *session, args [][]byte) (resume func(reply []byte)) {
 	if c.srv.dump() == nil || c.addr == string(setupAddr) || len(args) < 2 || !is(args[0], "quord.backup") || !is(args[1], "cut") {
-		return func() {}
+		return func([]byte) {}
 	}
-	return c.srv.cfg.Saver.Yield(c.srv.stopping)
+	d, allow := c.srv.dump(), c.srv.cfg.Saver.Yield(c.srv.stopping)
+	return func(reply []byte) {
+		if len(args) == 3 && !isError(reply) {
+			d.mu.Lock()
+			d.cut = string(args[2])
+			d.mu.Unlock()
+		}
+		allow()
+	}
 }

@@ -36,7 +36,6 @@ func (d *Dump) FollowPoints(ctx context.Context) {
 	}
 	s, ticker := d.srv, time.NewTicker(checkPointsEvery)
 	defer ticker.Stop()
-	var took time.Duration
 	var warned string
 	var warnedAt time.Time
 	for {
@@ -46,19 +45,17 @@ func (d *Dump) FollowPoints(ctx context.Context) {
 		case <-ticker.C:
 		}
 		d.mu.Lock()
-		rested := time.Since(d.ended)
+		rested, took := time.Since(d.ended), d.took
 		d.mu.Unlock()
 		_, busy := s.cfg.Saver.Running(operator.ForSave, operator.ForBGSave, operator.ForRewrite)
 		if busy || !d.cfg.Unsaved() || !isDue(d.cfg.Points, s.lastSave().changes, rested, took) {
 			continue
 		}
-		began := time.Now()
 		save, err := s.cfg.Saver.Begin(operator.Unasked, s.savedAt)
 		if err != nil { // the node stops
 			return
 		}
 		err = save.Wait(ctx)
-		took = time.Since(began)
 		switch {
 		case err == nil:
 			warned = ""

@@ -1,8 +1,12 @@
 package server
 
 import (
+	"context"
+	"net"
 	"testing"
 	"time"
+
+	"github.com/quorddb/quord/internal/front/operator"
 )
 
 // Save points work as in Redis, but a large node does not spend its time on them.
@@ -23,5 +27,15 @@ func TestWhenASaveIsDue(t *testing.T) {
 		if isDue(points, c.changes, c.rested, c.took) != c.due {
 			t.Errorf("%+v", c)
 		}
+	}
+}
+
+// The pause after a save follows from the time since its cut. The wait behind a backup comes before that.
+func TestASaveIsMeasuredFromItsCut(t *testing.T) {
+	cut := time.Now().Add(-time.Hour)
+	d := NewDump(DumpConfig{Write: func(context.Context, func() net.Conn, operator.Job) (time.Time, error) { return cut, nil }})
+	d.Attach(newTestServer(t, Config{}, newFakeNode(t, 1)).Server)
+	if err := d.Save(t.Context(), operator.Job{Unasked: true}); err != nil || d.took != d.ended.Sub(cut) {
+		t.Errorf("the save took %v: %v", d.took, err)
 	}
 }

@@ -71,3 +71,19 @@ func TestStandaloneSavesNoSettings(t *testing.T) {
 	c.wantPrefix("(error) ERR Quord does not write", "CONFIG", "REWRITE")
 	c.wantPrefix("(error) ERR Quord does not write", "ACL", "SAVE")
 }
+
+// A write counts although its client has gone before the reply. Otherwise a stop would take the latest save for complete.
+func TestAWriteWithoutItsReplyCounts(t *testing.T) {
+	s := newTestServer(t, Config{}, newFakeNode(t, 1))
+	s.dial().want(`"OK"`, "SET", "long", strings.Repeat("v", chunk))
+	near, far := net.Pipe()
+	go s.admit(far, plainAddress)
+	if _, err := near.Write([]byte("GET long\r\nSET k v\r\n")); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := near.Read(make([]byte, 1)); err != nil {
+		t.Fatal(err)
+	}
+	near.Close()
+	awaitThat(t, "both writes count", func() bool { return s.countWrites() == 2 })
+}

@@ -1,8 +1,10 @@
 package server
 
 import (
+	"bufio"
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"slices"
 	"time"
@@ -26,6 +28,8 @@ const (
 const (
 	// stopSaveWithin bounds the unasked save of a stop. Docker kills a container ten seconds after it has asked it to stop.
 	stopSaveWithin = 5 * time.Second
+	// endCutWithin bounds the wait for the end of a backup's cut.
+	endCutWithin = time.Second
 	// checkClientsEvery is the interval at which a stop looks for sessions that have not ended yet.
 	checkClientsEvery = 2 * time.Millisecond
 )
@@ -53,12 +57,13 @@ func (d *Dump) Stop(ctx context.Context, mode StopMode) error {
 	s.cfg.Saver.CancelAll() // the clients that wait for it get their replies
 	admit := s.dismissClients()
 	s.cfg.Saver.CancelAll()
+	d.endCut()
 	if mode == StopSaving {
 		if err := d.saveNow(ctx, operator.ForSave); err != nil {
 			admit()
 			return err
 		}
-	} else if d.cfg.Unsaved() && !d.HasAllWrites() {
+	} else if d.cfg.Unsaved() && !d.HasAllWrites() || d.cfg.LacksFile() {
 		limited, cancel := context.WithTimeout(ctx, stopSaveWithin)
 		defer cancel()
 		if err := d.saveNow(limited, operator.Unasked); err != nil {
@@ -72,6 +77,23 @@ func (d *Dump) Stop(ctx context.Context, mode StopMode) error {
 	}
 	d.stopped = true
 	return nil
+}
+
+// endCut ends the cut of a dismissed client's backup. A save would wait a minute for that.
+func (d *Dump) endCut() {
+	d.mu.Lock()
+	id := d.cut
+	d.mu.Unlock()
+	if id == "" {
+		return
+	}
+	conn := d.srv.ConnectSetup()
+	defer conn.Close()
+	// After an error, the cut ends by its silence.
+	_ = conn.SetDeadline(time.Now().Add(endCutWithin))
+	if _, err := fmt.Fprintf(conn, "QUORD.BACKUP END %s\r\n", id); err == nil {
+		_, _ = bufio.NewReader(conn).ReadString('\n')
+	}
 }
 
 // saveNow waits for a save, which it interrupts when ctx ends.

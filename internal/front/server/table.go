@@ -168,8 +168,10 @@ func newTable() (map[*eval.Spec]*entry, *entry, error) {
 
 func operate(c *session, args [][]byte, out []byte) []byte {
 	recheck := func() string { return c.rights.check(c.srv.table[command.Resolve(args)], args) }
-	defer yieldToCut(c, args)()
-	return c.srv.operator.Handle(c.fenced(), uint8(c.database.Load()), recheck, args, out)
+	resume, before := yieldToCut(c, args), len(out)
+	out = c.srv.operator.Handle(c.fenced(), uint8(c.database.Load()), recheck, args, out)
+	resume(out[before:])
+	return out
 }
 
 func describeCommands(_ *session, args [][]byte, out []byte) []byte {
