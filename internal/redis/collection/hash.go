@@ -20,6 +20,7 @@ type Hash struct {
 	entries Map
 	key     []byte
 	store   Store
+	time    int64 // the result of now; 0 before its first call
 	// Expired lists the fields that had already expired when they were set or deleted. It aliases the arguments of these calls.
 	Expired [][]byte
 }
@@ -62,9 +63,17 @@ func decodeField(b []byte) (value []byte, expiry int64) {
 	return b[1:], 0
 }
 
+// now returns the time by which the fields expire.
+func (h *Hash) now() int64 {
+	if h.time == 0 {
+		h.time = h.store.FieldTime(h.key)
+	}
+	return h.time
+}
+
 // live reports whether a field with this expiry exists. It tells the store about an expired one.
 func (h *Hash) live(expiry int64) bool {
-	if expiry == 0 || expiry > h.store.Now() {
+	if expiry == 0 || expiry > h.now() {
 		return true
 	}
 	h.store.NoteExpired(h.key, expiry)
@@ -203,7 +212,7 @@ func (h *Hash) Random(random func() uint64) (field, value []byte) {
 
 // Live returns the number of fields that have not expired.
 func (h *Hash) Live() int {
-	now, live := h.store.Now(), h.Len()
+	now, live := h.now(), h.Len()
 	if r := &h.entries.record; r.PartsExpireAt == 0 || r.PartsExpireAt > now {
 		return live
 	}
@@ -254,7 +263,7 @@ func (h *Hash) Backdate(by int64) {
 
 // ExpireFields deletes at most limit expired fields and returns their names.
 func (h *Hash) ExpireFields(limit int) (expired [][]byte) {
-	r, now := &h.entries.record, h.store.Now()
+	r, now := &h.entries.record, h.now()
 	if r.PartsExpireAt == 0 || r.PartsExpireAt > now {
 		return nil
 	}

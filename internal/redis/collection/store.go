@@ -24,6 +24,9 @@ type Store interface {
 	Format() format.Number
 	// Now returns the tablet's time in milliseconds since 1970.
 	Now() int64
+	// FieldTime returns the time by which the fields of the hash at key expire. It differs from Now only if the keys of a command are in
+	// several tablets.
+	FieldTime(key []byte) int64
 	// NoteExpired notes that a part of the value of key has expired at a time. The result of a read is used only after a log
 	// entry has recorded this time or a later one.
 	NoteExpired(key []byte, at int64)

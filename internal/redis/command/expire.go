@@ -11,7 +11,7 @@ import (
 
 // expire implements the EXPIRE family.
 func expire(v eval.View, args [][]byte, u eval.ExpireUnit, out []byte) []byte {
-	unit, base := u.Scale(v)
+	unit, base := u.Scale(v.Now)
 	o, problem := eval.ParseExpire(args[3:])
 	if problem != nil {
 		return resp.AppendError(out, string(problem))
@@ -54,7 +54,7 @@ func evalPersist(v eval.View, args [][]byte, out []byte) []byte {
 
 // timeLeft appends the key's expiry, rounded to the unit; -1 means no expiry and -2 no key.
 func timeLeft(v eval.View, args [][]byte, u eval.ExpireUnit, out []byte) []byte {
-	unit, base := u.Scale(v)
+	unit, base := u.Scale(v.Now)
 	r, found := eval.Peek(v, args[1])
 	switch {
 	case !found:

@@ -47,8 +47,6 @@ func rename(v eval.View, from, to []byte) (problem string) {
 
 // Clocks is a View in which each key has the time of its own tablet.
 type Clocks interface {
-	// TimeOf returns the time of a key.
-	TimeOf(key []byte) int64
 	// KeepExpired makes those fields of a hash expired that have expired by the time of another key.
 	KeepExpired(key []byte, by int64)
 }
@@ -56,7 +54,7 @@ type Clocks interface {
 // keepExpired is called when a key of a database has got the record of a key of the selected one. Its tablet may have an earlier time.
 func keepExpired(v eval.View, r *record.Record, from []byte, database uint8, to []byte) {
 	if c, ok := v.(Clocks); ok && r.PartsExpireAt != 0 && v.Format().Has(format.SettledExpiries) {
-		by := c.TimeOf(from)
+		by := v.FieldTime(from)
 		defer v.Select(v.Selected())
 		v.Select(database)
 		c.KeepExpired(to, by)

@@ -74,9 +74,9 @@ func (u ExpireUnit) Command() string {
 }
 
 // Scale returns the milliseconds in a unit, and the time from which units count. Only the relative forms ask for the time.
-func (u ExpireUnit) Scale(v View) (unit, base int64) {
+func (u ExpireUnit) Scale(now func() int64) (unit, base int64) {
 	if u == EX || u == PX {
-		base = v.Now()
+		base = now()
 	}
 	return [...]int64{EX: 1000, PX: 1, EXAT: 1000, PXAT: 1}[u], base
 }

@@ -71,6 +71,8 @@ type View interface {
 	Format() format.Number
 	// Now returns the tablet's time in milliseconds since 1970.
 	Now() int64
+	// FieldTime is that of collection.Store.
+	FieldTime(key []byte) int64
 	// Random returns a random number. For a write, it follows from the log entry.
 	Random() uint64
 	// MaxValue returns the maximum length of a value in bytes.

@@ -221,6 +221,9 @@ type timeless struct{ eval.View }
 // Now implements eval.View.
 func (timeless) Now() int64 { return 0 }
 
+// FieldTime implements eval.View.
+func (timeless) FieldTime([]byte) int64 { return 0 }
+
 func number(n int64) []byte { return strconv.AppendInt(nil, n, 10) }
 
 func word(s string) []byte { return []byte(s) }

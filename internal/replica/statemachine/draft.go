@@ -316,8 +316,6 @@ func (d *Draft) script(digest script.Digest) *draftScript {
 type draftView struct {
 	*writeView
 	draft *Draft
-	// fieldsTime is the time of the tablet of the latest key, if that is a hash whose fields expire; otherwise 0.
-	fieldsTime int64
 	// guesses is the number of guesses so far, and guessedAt the work at which the view noticed the latest one.
 	guesses, guessedAt int
 	// twice is set if the latest key was live before the batch in the place in which it is not used.
@@ -420,10 +418,15 @@ func (v *draftView) arrive(key []byte, r record.Record, now int64) {
 	v.m.Events = v.m.Events[:events]
 }
 
-// TimeOf implements command.Clocks.
-func (v *draftView) TimeOf(key []byte) int64 {
-	_, now := v.use(key)
-	return now
+// FieldTime implements eval.View. It is the same for all commands of a transaction, so a field that one of them writes is live for the
+// others. No field expires earlier than in its tablet, and none that has expired there before the batch comes back.
+func (v *draftView) FieldTime(key []byte) int64 {
+	k, now := v.use(key)
+	before, _ := v.draft.cfg.Source.Record(k, false)
+	if now <= v.now || before != nil && before.PartsExpireAt != 0 && before.PartsExpireAt <= now {
+		return now
+	}
+	return v.Now()
 }
 
 // KeepExpired implements command.Clocks.
@@ -457,15 +460,11 @@ func (v *draftView) Spend(n int) int {
 func (v *draftView) Get(key []byte) (record.Record, bool) {
 	_, now := v.use(key)
 	r, found := v.stored(key)
-	v.fieldsTime = 0
 	if !found || r.Version == draftVersion && r.Expired(min(now, v.now)) {
 		return record.Record{}, false
 	}
 	if r.Expired(v.now) && now < v.now {
 		panic(earlierTime(now))
-	}
-	if r.PartsExpireAt != 0 {
-		v.fieldsTime = now
 	}
 	return r, true
 }
@@ -495,26 +494,14 @@ func (v *draftView) Scan(from uint16, hash uint64, fn func(slot uint16, hash uin
 		if r.Expired(now) {
 			r.ExpireAt = 1
 		} else {
-			r.ExpireAt = max(r.ExpireAt, v.Now()+1, v.now+1)
+			r.ExpireAt = max(r.ExpireAt, v.now+1)
 		}
 		return fn(s, hash, key, r)
 	})
 }
 
-// Aside implements recorder.View.
-func (v *draftView) Aside() (back func()) {
-	fieldsTime, inner := v.fieldsTime, v.writeView.Aside()
-	return func() {
-		v.fieldsTime = fieldsTime
-		inner()
-	}
-}
-
 // Now implements eval.View.
 func (v *draftView) Now() int64 {
-	if v.fieldsTime != 0 {
-		return v.fieldsTime
-	}
 	v.draft.askedTime = true
 	return v.now
 }

@@ -11,7 +11,9 @@ import (
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/memview"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/txn"
 )
 
@@ -24,7 +26,7 @@ type timedSource struct {
 type timedKey struct{ tabletTime, expireAt int64 }
 
 func (s timedSource) record(name string) *record.Record {
-	if name == "hash" { // only its field expires
+	if name == "hash" || name == "late" { // only its field expires
 		v := &memview.View{Max: 100, Time: 1}
 		c := words("HSETEX", name, "PXAT", fmt.Sprint(s.keys[name].expireAt), "FIELDS", "1", "f", "v")
 		command.Evaluate(v, c.Spec, c.Args, nil)
@@ -66,13 +68,14 @@ func (s timedSource) List(_ uint8, _ txn.Range, fn func(name string, value []byt
 
 // The times of tablets differ. All commands of a transaction must agree whether a key exists in its last milliseconds.
 func TestAKeyExpiresByTheTimeOfItsTablet(t *testing.T) {
-	source := timedSource{keys: map[string]timedKey{"first": {1000, 0}, "behind": {997, 999}, "ahead": {1003, 1002}, "hash": {997, 999}}}
+	source := timedSource{keys: map[string]timedKey{"first": {1000, 0}, "behind": {997, 999}, "ahead": {1003, 1002}, "hash": {997, 999}, "late": {1003, 1002}}}
 	for calls, want := range map[string]string{
 		"r('exists', 'behind'), r('pttl', 'behind')":                         ":1 :2",
 		"r('pttl', 'behind'), r('ttl', 'behind')":                            ":2 :0",
 		"r('incr', 'first'), r('incr', 'behind'), r('incr', 'behind')":       ":2 :2 :3",
 		"r('time')[2], r('exists', 'behind'), r('time')[2]":                  "$6 997000 :1 $6 997000",
 		"r('hpttl', 'hash', 'fields', 1, 'f')[1], r('hexists', 'hash', 'f')": ":2 :1",
+		"r('hexists', 'late', 'f'), #r('hkeys', 'late')":                     ":0 :0",
 		"r('exists', 'ahead'), r('pttl', 'ahead')":                           ":0 :-2",
 		"#r('keys', 'behind'), #r('keys', 'ahead')":                          ":1 :0",
 		"r('pexpire', 'ahead', 5), r('pexpire', 'first', 5), r('time')[1]":   ":0 :1 $1 1",
@@ -82,6 +85,34 @@ func TestAKeyExpiresByTheTimeOfItsTablet(t *testing.T) {
 		reply, _ := d.Evaluate(&c, Circumstances{Time: 1000})
 		if got := strings.Join(strings.Fields(string(reply))[1:], " "); got != want {
 			t.Errorf("%s: %q, want %q", calls, got, want)
+		}
+	}
+}
+
+// An expiry that a transaction sets does not end within it, whichever tablet is ahead, and whether or not the key has expired parts.
+func TestTimeStandsStillInATransaction(t *testing.T) {
+	const increment = "; HINCRBY hash n 1; HPTTL hash FIELDS 1 n"
+	for lines, want := range map[string]string{
+		"HSETEX hash PX 3 FIELDS 1 n 10" + increment:                             ":1 :11 *1 :3",
+		"HSET hash n 10; HPEXPIRE hash 3 FIELDS 1 n" + increment:                 ":1 *1 :1 :11 *1 :3",
+		"HSET hash n 10; HGETEX hash PX 3 FIELDS 1 n" + increment:                ":1 *1 $2 10 :11 *1 :3",
+		"DEL hash; HSETEX hash PX 3 FIELDS 1 n 10" + increment:                   ":1 :1 :11 *1 :3",
+		"HSETEX hash PX 3 FIELDS 1 n 10; RENAME hash key; HGET key n":            ":1 +OK $2 10",
+		"HGET hash n; SET key 10 PX 3; INCR key; PTTL key":                       "_ +OK :11 :3",
+		"HSET hash n 10; PEXPIRE hash 3; HINCRBY hash n 1; PTTL hash; TYPE hash": ":1 :1 :11 :3 +hash",
+	} {
+		for _, tablet := range []timedKey{{1000, 2000}, {1009, 2000}, {1009, 1005}, {991, 2000}, {991, 995}, {991, 980}} {
+			source := timedSource{keys: map[string]timedKey{"hash": tablet, "key": {tablet.tabletTime, 0}}}
+			d := NewDraft(DraftConfig{Source: source, Store: emptyStore{}, Slots: slot.All, Format: format.Newest, MaxValue: 100})
+			var exec eval.Transaction
+			for line := range strings.SplitSeq(lines, "; ") {
+				exec.Commands = append(exec.Commands, words(strings.Fields(line)...))
+			}
+			c := request.NewCommand(exec.Encode(true)...)
+			reply, _ := d.Evaluate(&c, Circumstances{Time: 1000})
+			if got := strings.Join(strings.Fields(string(reply))[1:], " "); got != want {
+				t.Errorf("%s, in the tablet %+v: %q, want %q", lines, tablet, got, want)
+			}
 		}
 	}
 }

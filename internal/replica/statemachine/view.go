@@ -208,6 +208,9 @@ func (v *view) Selected() uint8 { return v.selected }
 // Now implements eval.View.
 func (v *view) Now() int64 { return v.now }
 
+// FieldTime implements eval.View.
+func (v *view) FieldTime([]byte) int64 { return v.now }
+
 // scanner reads a range of the state: a kv.Reader or a Tx.
 type scanner interface {
 	Scan(lower, upper []byte, fn func(key, value []byte) bool) error

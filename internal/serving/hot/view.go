@@ -97,6 +97,9 @@ func (w *view) Hold(bytes int) { w.Spend(bytes) }
 // Now implements eval.View. It is a little later than the tablet's time, by the way of the fetch to the leader.
 func (w *view) Now() int64 { return w.now }
 
+// FieldTime implements eval.View.
+func (w *view) FieldTime([]byte) int64 { return w.now }
+
 // Selected implements eval.View.
 func (w *view) Selected() uint8 { return w.cmd.Database }
 

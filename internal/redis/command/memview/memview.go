@@ -321,6 +321,9 @@ func (v *View) Restored() *View {
 // Now implements eval.View.
 func (v *View) Now() int64 { return v.Time }
 
+// FieldTime implements eval.View.
+func (v *View) FieldTime([]byte) int64 { return v.Time }
+
 // MaxValue implements eval.View.
 func (v *View) MaxValue() int { return cmp.Or(v.Max, DefaultMaxValue) }
 

@@ -82,7 +82,8 @@ func expiryOfFields(o *eval.SetOptions, now int64, command string) (at int64, pr
 
 // expireFields implements HEXPIRE and its variants.
 func expireFields(v eval.View, args [][]byte, u eval.ExpireUnit, out []byte) []byte {
-	unit, base := u.Scale(v)
+	now := v.FieldTime(args[1])
+	unit, base := u.Scale(func() int64 { return now })
 	options, rest := splitAtFields(args[3:])
 	fields, problem := fieldList(rest, 1)
 	if problem != "" {
@@ -113,7 +114,7 @@ func expireFields(v eval.View, args [][]byte, u eval.ExpireUnit, out []byte) []b
 			reply = fieldMissing
 		case !o.Allow(at, present):
 			reply = fieldRefused
-		case at <= v.Now():
+		case at <= now:
 			h.Delete(field)
 			changed.Add(field)
 			reply, event = fieldDeleted, "hdel"
@@ -141,7 +142,7 @@ func evalHPersist(v eval.View, args [][]byte, out []byte) []byte {
 // fieldTime appends the expiry of fields, or the time until then, rounded up to units.
 func fieldTime(v eval.View, args [][]byte, u eval.ExpireUnit, out []byte) []byte {
 	return eachField(v, args, out, func(_ *collection.Hash, _, _ []byte, expiry int64) int64 {
-		unit, base := u.Scale(v) // while the hash is open, the time is that of its tablet
+		unit, base := u.Scale(func() int64 { return v.FieldTime(args[1]) })
 		left := expiry - base
 		n := left / unit
 		if left%unit > 0 {
@@ -187,7 +188,8 @@ func evalHGetEX(v eval.View, args [][]byte, out []byte) []byte {
 	if !ok {
 		return resp.AppendError(out, eval.ErrSyntax)
 	}
-	at, problem := expiryOfFields(&o, v.Now(), "hgetex")
+	now := v.FieldTime(args[1])
+	at, problem := expiryOfFields(&o, now, "hgetex")
 	if problem != "" {
 		return resp.AppendError(out, problem)
 	}
@@ -195,14 +197,14 @@ func evalHGetEX(v eval.View, args [][]byte, out []byte) []byte {
 	switch {
 	case o.Persist:
 		event = "hpersist"
-	case at <= v.Now():
+	case at <= now:
 		event = "hdel"
 	}
 	return takeFields(v, event, args[1], fields, out, func(h *collection.Hash, field, value []byte, expiry int64) bool {
 		switch {
 		case o.Unit == eval.NoExpiry && (!o.Persist || expiry == 0):
 			return false
-		case at != 0 && at <= v.Now():
+		case at != 0 && at <= now:
 			h.Delete(field)
 		default:
 			h.Edit(field, value, at)
@@ -280,7 +282,8 @@ func evalHSetEX(v eval.View, args [][]byte, out []byte) []byte {
 	if !ok || o.If.Given() || o.Get || allExist && noneExists {
 		return resp.AppendError(out, eval.ErrSyntax)
 	}
-	at, problem := expiryOfFields(&o, v.Now(), "hsetex")
+	now := v.FieldTime(args[1])
+	at, problem := expiryOfFields(&o, now, "hsetex")
 	if problem != "" {
 		return resp.AppendError(out, problem)
 	}
@@ -301,14 +304,14 @@ func evalHSetEX(v eval.View, args [][]byte, out []byte) []byte {
 		if o.KeepTTL {
 			_, expiry, _ = h.Get(pairs[i])
 		}
-		if expiry != 0 && expiry <= v.Now() {
+		if expiry != 0 && expiry <= now {
 			h.Delete(pairs[i])
 		} else {
 			h.Set(pairs[i], pairs[i+1], expiry)
 		}
 	}
 	switch fields := fieldsOf(v, pairs); {
-	case at > v.Now():
+	case at > now:
 		save(v, &h, args[1], fields, "hset", "hexpire")
 	case at != 0:
 		save(v, &h, args[1], fields, "hset", "hdel")
