@@ -10,6 +10,8 @@ var (
 	MastersOfEvents      = define(seven, "With `cluster-events own`, the notifications of a write across tablets come from the masters of its keys.")
 	ReadsAtEdges         = define(seven, "Short reads before and after the writes of a pipeline join their log entry, which saves a round trip.")
 	ReadingScripts       = define(seven, "A script or function with the flag `no-writes` takes no log entry, unless its pipeline has writes.")
+	SparseBitOps         = define(seven, "BITOP reads only the stored pieces of bitmaps, unless it is NOT. Their zeros count for none of its limits.")
+	NewHeaders           = define(seven, "LOADCHUNK with the cursor -1 replaces the header of a filter or sketch, so a standby or an import changes a large one in place.")
 )
 
 // The rules of format 6.

@@ -14,7 +14,7 @@ import (
 // Differ makes the keys of a server equal to those of another one. It compares them first and writes only differences: a small key
 // as a whole, the elements of a large set, hash or sorted set that differ, and the ends of a large list. If a list differs between
 // them, it is written from the first different part on. To a large stream it adds the latest entries; if any other entry has changed,
-// it writes the stream as a whole. Of a Bitmap it writes the bytes that differ.
+// it writes the stream as a whole. Of a Bitmap or a large sketch it writes the bytes that differ.
 type Differ struct {
 	// From has the keys. To is the server to which Writer writes. Both read the same database.
 	From, To *Reader
@@ -47,7 +47,7 @@ func (d *Differ) Add(ctx context.Context, k *Key) error {
 			return err
 		}
 	}
-	if k.More || k.partial {
+	if k.More || k.partial || k.needsChunks() {
 		return d.part(ctx, k)
 	}
 	d.small = append(d.small, k)
@@ -89,7 +89,7 @@ func (d *Differ) Renew(ctx context.Context, names []string) error {
 	}
 	err := d.From.readAll(ctx, slices.Clone(names), func(k *Key) error {
 		delete(gone, k.Name)
-		if k.More || k.partial {
+		if k.More || k.partial || k.needsChunks() {
 			return d.Add(ctx, k)
 		}
 		d.note(k)

@@ -156,9 +156,14 @@ func buildOfFilter(k *Key) (build iter.Seq[[]string], ok bool) {
 	}, err == nil
 }
 
-// writeInChunks stores a filter whose payload is too long for one command. It returns false for any other key.
+// needsChunks reports whether a key is a filter whose payload is too long for one command.
+func (k *Key) needsChunks() bool {
+	return k.Type.family() == Filter && k.Refused == nil && k.IsPayload() && len(k.Elements[0]) > batchBytes
+}
+
+// writeInChunks stores a key that needsChunks. It returns false for any other key.
 func (w *Writer) writeInChunks(ctx context.Context, k *Key) (written bool, err error) {
-	if k.Type.family() != Filter || !k.IsPayload() || len(k.Elements[0]) <= batchBytes {
+	if !k.needsChunks() {
 		return false, nil
 	}
 	build, ok := buildOfFilter(k)
@@ -183,18 +188,4 @@ func sameFilters(a, b *Key) bool {
 	x, okX := buildOfFilter(a)
 	y, okY := buildOfFilter(b)
 	return okX && okY && slices.EqualFunc(slices.Collect(x), slices.Collect(y), slices.Equal)
-}
-
-// hasSameFilter reads a filter from both servers at the same time, and reports whether they are equal.
-func (d *Differ) hasSameFilter(ctx context.Context, k *Key) (bool, error) {
-	from, to, stop := d.cursors(ctx, k)
-	defer stop()
-	for {
-		if err := errors.Join(from.advance(), to.advance()); err != nil || !slices.Equal(from.words, to.words) {
-			return false, err
-		}
-		if from.words == nil {
-			return true, nil
-		}
-	}
 }

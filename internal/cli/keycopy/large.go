@@ -42,7 +42,7 @@ func (d *Differ) part(ctx context.Context, k *Key) (err error) {
 				return ErrSkip
 			}
 		case Filter:
-			if l.there, err = d.hasSameFilter(ctx, k); l.there && err == nil {
+			if l.there, err = d.mergeFilter(ctx, k); l.there && err == nil {
 				return ErrSkip
 			}
 		case List:

@@ -14,6 +14,9 @@ import (
 // MaxBytes bounds the bytes of a sketch.
 const MaxBytes = bloom.MaxBytes
 
+// NewHeaderCursor is the cursor with which LOADCHUNK replaces the header of a sketch, and keeps its bytes. Only Quord has it, from format 7 on.
+const NewHeaderCursor = -1
+
 // ErrForeign is returned for a header or a payload of a kind that Redis stores differently, if Quord has not written it.
 var ErrForeign = errors.New("the value is damaged or comes from Redis, which stores this type differently")
 

@@ -4,6 +4,7 @@ import (
 	"iter"
 	"strings"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/bloom"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
@@ -60,7 +61,7 @@ func (k kind) evalLoadChunk(v eval.View, args [][]byte, out []byte) []byte {
 	return resp.AppendOK(out)
 }
 
-// loadChunk creates a sketch from a header, or stores a chunk in one.
+// loadChunk creates a sketch from a header, or stores a chunk or a new header in one.
 func (k kind) loadChunk(v eval.View, key []byte, cursor int64, chunk []byte) (problem string) {
 	const errData = "ERR received bad data"
 	s, problem := Open(v, k.Kind, key)
@@ -74,6 +75,15 @@ func (k kind) loadChunk(v eval.View, key []byte, cursor int64, chunk []byte) (pr
 	}
 	if problem != "" {
 		return problem
+	}
+	if cursor == sketch.NewHeaderCursor && v.Format().Has(format.NewHeaders) {
+		shape, err := k.ParseHeader(chunk)
+		if err != nil || shape.Bytes() < s.Shape.Bytes() {
+			return errData
+		}
+		s.Shape, s.Changed = shape, true
+		s.Save()
+		return ""
 	}
 	if cursor < max(int64(len(chunk)), 1) {
 		return errData
