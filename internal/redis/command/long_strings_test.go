@@ -14,6 +14,37 @@ import (
 	"github.com/quorddb/quord/internal/redis/record"
 )
 
+// BITOP of sparse bitmaps has the result that it has in format 6, which reads all zeros.
+func TestBitOpsOfSparseBitmaps(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 1))
+	sparse, old := &memview.View{Max: 1 << 20}, &memview.View{Max: 1 << 20, Rules: format.SparseBitOps.Since - 1}
+	key := func() string { return fmt.Sprint(" k", r.IntN(5)) }
+	for range short.Choose(3000, 500) {
+		at := []int{0, 1, 2, 40, 41}[r.IntN(5)]*longstring.PieceSize + []int{0, 1, 700, longstring.PieceSize - 1}[r.IntN(4)]
+		line := []string{"DEL" + key(), fmt.Sprint("SETBIT", key(), " ", 8*at+r.IntN(2), " 1")}[min(r.IntN(9), 1)]
+		if r.IntN(3) == 0 {
+			line = "BITOP " + strings.Fields("AND OR XOR DIFF DIFF1 ANDOR ONE")[r.IntN(7)] + key() + key() + key() + strings.Repeat(key(), r.IntN(3))
+		}
+		for _, line := range []string{line, "MGET k0 k1 k2 k3 k4"} {
+			if got, want := run(sparse, words(line)), run(old, words(line)); got != want {
+				t.Fatalf("%s: %.40q, want %.40q", line, got, want)
+			}
+		}
+	}
+}
+
+// The daily bitmaps of many users are combined, however high the numbers of the users are.
+func TestBitOpCostsWhatIsStored(t *testing.T) {
+	v, days := &memview.View{}, ""
+	for day := range 30 {
+		days += fmt.Sprint(" day", day)
+		run(v, words(fmt.Sprintf("SETBIT day%d %d 1", day, 4_000_000_000+day*100_000)))
+	}
+	if got := run(v, words("BITOP OR month"+days)) + run(v, words("BITCOUNT month")); got != ":500362501\r\n:30\r\n" {
+		t.Errorf("BITOP and BITCOUNT: %q", got)
+	}
+}
+
 // longStringCommand returns a random command on strings whose lengths and offsets lie near the ends of pieces.
 func longStringCommand(r *rand.Rand) string {
 	pick := func(list ...string) string { return list[r.IntN(len(list))] }

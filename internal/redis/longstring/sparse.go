@@ -38,34 +38,88 @@ func (s *String) Stored(from, to int) iter.Seq2[int, []byte] {
 	}
 }
 
-// PutSparse is like Put for a string without an expiry. From format.LongBitmaps on, it leaves out the pieces that have only zeros.
-func PutSparse(s collection.Store, key, value []byte) {
-	h := sparseHead(value)
-	if len(value) < Long || h.pieces == piecesIn(len(value)) || !s.Format().Has(format.LongBitmaps) {
-		Put(s, key, record.Record{Kind: record.String, Value: value})
+// Pieces yields the numbers and the bytes of the stored pieces, like Stored. A string without pieces is cut into some.
+func (s *String) Pieces(yield func(number int, piece []byte) bool) {
+	if !s.HasPieces() {
+		for n, value := 0, s.record.Value; n < piecesIn(len(value)) && yield(n, value[n*PieceSize:min((n+1)*PieceSize, len(value))]); {
+			n++
+		}
 		return
 	}
-	r := record.Record{Kind: record.String, Elements: s.NewElements(key), Value: h.encode()}
-	pieces, n := s.Elements(r.Elements), 0
-	pieces.Grow(h.pieces)
-	for piece := range slices.Chunk(value, PieceSize) {
-		if !isEmpty(piece) {
-			pieces.Put(pieceKey(n), piece)
+	for offset, piece := range s.Stored(0, s.Len()) {
+		if !yield(offset/PieceSize, piece) {
+			return
 		}
-		n++
 	}
-	s.Put(key, r)
 }
 
-func sparseHead(value []byte) head {
-	h := head{length: len(value)}
+// StoredLen returns the number of bytes that Pieces yields.
+func (s *String) StoredLen() int {
+	if !s.HasPieces() {
+		return s.Len()
+	}
+	return s.head.bytes - s.head.pieces*pieceOverhead
+}
+
+// Sparse is a new string. It has zeros, apart from the pieces that are added.
+type Sparse struct {
+	head    head
+	numbers []int
+	pieces  [][]byte
+}
+
+// NewSparse returns a string of zeros.
+func NewSparse(length int) *Sparse { return &Sparse{head: head{length: length}} }
+
+// Add adds the first bytes of a piece, unless all are zeros. It keeps them.
+func (s *Sparse) Add(number int, piece []byte) {
+	if !isEmpty(piece) {
+		s.numbers, s.pieces = append(s.numbers, number), append(s.pieces, piece)
+		s.head.pieces++
+		s.head.bytes += len(piece) + pieceOverhead
+	}
+}
+
+// Weight returns the Weight that the string has at a key.
+func (s *Sparse) Weight(key []byte) int { return s.head.weight(key) }
+
+// Put stores the string at a key, without an expiry.
+func (s *Sparse) Put(store collection.Store, key []byte) {
+	if s.head.length < Long {
+		value := make([]byte, s.head.length)
+		for i, piece := range s.pieces {
+			copy(value[s.numbers[i]*PieceSize:], piece)
+		}
+		store.Put(key, record.Record{Kind: record.String, Value: value})
+		return
+	}
+	r := record.Record{Kind: record.String, Elements: store.NewElements(key), Value: s.head.encode()}
+	elements := store.Elements(r.Elements)
+	elements.Grow(s.head.pieces)
+	for i, piece := range s.pieces {
+		elements.Put(pieceKey(s.numbers[i]), piece)
+	}
+	store.Put(key, r)
+}
+
+func sparseOf(value []byte) *Sparse {
+	s, n := NewSparse(len(value)), 0
 	for piece := range slices.Chunk(value, PieceSize) {
-		if !isEmpty(piece) {
-			h.pieces++
-			h.bytes += len(piece) + pieceOverhead
+		s.Add(n, piece)
+		n++
+	}
+	return s
+}
+
+// PutSparse is like Put for a string without an expiry. From format.LongBitmaps on, it leaves out the pieces that have only zeros.
+func PutSparse(s collection.Store, key, value []byte) {
+	if len(value) >= Long && s.Format().Has(format.LongBitmaps) {
+		if sparse := sparseOf(value); sparse.head.pieces < piecesIn(len(value)) {
+			sparse.Put(s, key)
+			return
 		}
 	}
-	return h
+	Put(s, key, record.Record{Kind: record.String, Value: value})
 }
 
 // commandOverhead, together with pieceOverhead, is more than a SETRANGE takes in the history besides its key and its bytes.
@@ -77,7 +131,7 @@ func (h head) weight(key []byte) int { return h.bytes + h.pieces*(len(key)+comma
 func Weight(key []byte, r *record.Record) int { return headOf(r).weight(key) }
 
 // WeightOf returns the Weight that a value has after PutSparse.
-func WeightOf(key, value []byte) int { return sparseHead(value).weight(key) }
+func WeightOf(key, value []byte) int { return sparseOf(value).Weight(key) }
 
 // IsSparse reports whether a record is a long string whose stored pieces weigh less than its length.
 func IsSparse(key []byte, r *record.Record) bool {

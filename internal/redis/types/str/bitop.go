@@ -61,17 +61,19 @@ func evalBitOp(v eval.View, args [][]byte, out []byte) []byte {
 	case op.comparesFirst() && len(args) == 4:
 		return resp.AppendError(out, "ERR BITOP "+string(eval.AppendUpper(nil, bitOpWords[op]))+" must be called with at least two source keys.")
 	}
+	if op != bitNot && v.Format().Has(format.SparseBitOps) {
+		return op.combineStored(v, args[2], args[3:], out)
+	}
 	c := bitCombination{op: op}
 	read := 0
-	most, named := eval.Growing(v, maxBitOpBytes)
 	for _, key := range args[3:] {
 		s, _, ok := longstring.Open(v, key)
 		if !ok {
 			return resp.AppendError(out, eval.ErrWrongType)
 		}
-		if read += s.Len(); read > most {
-			return resp.AppendError(out, named("ERR the strings have more than "+strconv.Itoa(most)+" bytes together")+
-				"; combine fewer at a time")
+		read += s.Len()
+		if problem := checkBitOpBytes(v, read); problem != "" {
+			return resp.AppendError(out, problem)
 		}
 		if s.HasPieces() { // maxBitOpBytes bounds the bytes of the strings, however they are stored
 			v.CountRead(-s.Len() / pieceShare)
@@ -89,6 +91,15 @@ func evalBitOp(v eval.View, args [][]byte, out []byte) []byte {
 	}
 	eval.NotifyStored(v, eval.StringEvent, "set", args[2], len(value), existed)
 	return resp.AppendInt(out, int64(len(value)))
+}
+
+// checkBitOpBytes returns the error text if a BITOP must not read so many bytes, or "".
+func checkBitOpBytes(v eval.View, read int) (problem string) {
+	most, named := eval.Growing(v, maxBitOpBytes)
+	if read <= most {
+		return ""
+	}
+	return named("ERR the strings have more than "+strconv.Itoa(most)+" bytes together") + "; combine fewer at a time"
 }
 
 func (op bitOp) comparesFirst() bool { return op == bitDiff || op == bitDiff1 || op == bitAndOr }
