@@ -49,7 +49,9 @@ func (c *Core) startServices() (err error) {
 	c.indexes = indexing.New(cfg.Indexing, node)
 	c.census = census.New(node, c.indexes.Report)
 	c.fetches.Node, c.fetches.InBackground = node, cfg.Background != nil
-	c.long = longread.New(longread.Config{Store: c.store, Long: &c.heavy.Long, Timeout: cfg.RequestTimeout, Background: cfg.Background != nil, Search: h.Search, Lanes: cfg.Lanes.Count}, node, h)
+	c.long = longread.New(longread.Config{
+		Store: c.store, Long: &c.heavy.Long, Timeout: cfg.RequestTimeout, Background: cfg.Background != nil, Slow: cfg.SlowRead, Search: h.Search, Lanes: cfg.Lanes.Count,
+	}, node, h)
 	c.locator = locate.New(node, c.Policies, func(t uint32) *localread.Tablet { return c.tablet(t).reads })
 	c.advice = outage.Remedies{
 		Advice: outage.Advice{Node: node}, Surveys: c.surveys, Store: c.store, Addr: cfg.Addresses.RESP, Damaged: func(t uint32) bool { return c.tablet(t).corrupt != nil },

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/quorddb/quord/internal/node/config"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 )
 
@@ -37,16 +38,24 @@ func (n *Node) scriptRuns() {
 	}
 }
 
+// smallMemory is the --memory below which a node collects its garbage before a read of the class Huge. Such a node has no room for
+// the dropped replies of earlier ones, and its small heap is collected quickly.
+const smallMemory = 256 * config.MiB
+
 // newSlowReads returns a core.Config.SlowRead with which the reads of a class leave one processor to others. Otherwise every
 // other goroutine of the node would wait for a time slice of each read.
-func newSlowReads() func(statemachine.ReadClass, func()) {
+func newSlowReads(memory config.Size) func(statemachine.ReadClass, func()) {
 	var running [statemachine.ReadClasses]chan struct{}
 	for c := range running {
 		running[c] = make(chan struct{}, max(runtime.GOMAXPROCS(0)-1, 1))
 	}
+	running[statemachine.Huge] = make(chan struct{}, 1)
 	return func(c statemachine.ReadClass, read func()) {
 		running[c] <- struct{}{}
 		defer func() { <-running[c] }()
+		if c == statemachine.Huge && memory < smallMemory {
+			runtime.GC()
+		}
 		read()
 	}
 }

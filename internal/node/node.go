@@ -190,7 +190,7 @@ func (n *Node) open(ctx context.Context, l listeners, key ed25519.PrivateKey, st
 	cc.Sentinel, cc.PlainClients = n.sentinel.config(l), n.tls.plainClients
 	n.sentinel.addr = cc.Sentinel.Addr
 	cc.Families = &n.families
-	cc.SlowRead, cc.ScriptRuns = newSlowReads(), n.scriptRuns
+	cc.SlowRead, cc.ScriptRuns = newSlowReads(n.cfg.Memory), n.scriptRuns
 	cc.StringBytes = int(sharesOf(n.cfg.Memory).strings)
 	switch {
 	case start == config.Create:

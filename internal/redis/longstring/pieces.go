@@ -56,10 +56,13 @@ func pieceKey(n int) []byte { return binary.BigEndian.AppendUint32(nil, uint32(n
 // piecesIn returns the number of pieces that cover a length.
 func piecesIn(length int) int { return (length + PieceSize - 1) / PieceSize }
 
+// replyRoom is left behind the bytes of a string, so that the rest of a reply or a payload causes no further copy.
+const replyRoom = 64
+
 // AppendPieces appends the bytes [from, to) of the string that consists of these pieces.
 func AppendPieces(dst []byte, pieces collection.Elements, from, to int) []byte {
 	start := len(dst)
-	dst = slices.Grow(dst, to-from+len("\r\n")) // the end of a reply must not cause another copy
+	dst = slices.Grow(dst, to-from+replyRoom)
 	zerosUpTo := func(at int) { dst = append(dst, make([]byte, max(0, at-from-(len(dst)-start)))...) }
 	pieces.Scan(pieceKey(from/PieceSize), pieceKey(piecesIn(to)), func(key, piece []byte) bool {
 		at := int(binary.BigEndian.Uint32(key)) * PieceSize

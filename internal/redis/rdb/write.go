@@ -60,6 +60,12 @@ func AppendString(dst, value []byte) []byte {
 	return seal(appendText(append(dst, typeString), value), start, writtenVersion)
 }
 
+// AppendLongString is like AppendString for a value that is too long to be a number. appendValue appends its bytes.
+func AppendLongString(dst []byte, length int, appendValue func(dst []byte) []byte) []byte {
+	start := len(dst)
+	return seal(appendValue(appendLength(append(dst, typeString), uint64(length))), start, writtenVersion)
+}
+
 // AppendList appends the payload of a list.
 func AppendList(dst []byte, elements iter.Seq[[]byte]) []byte {
 	return appendTexts(dst, typeList, elements)

@@ -1,6 +1,8 @@
 package statemachine
 
 import (
+	"cmp"
+
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/longstring"
 	"github.com/quorddb/quord/internal/redis/record"
@@ -14,7 +16,8 @@ const longCopy = 1 << 20
 // WillCopy implements longstring.Copier.
 func (v *readView) WillCopy(key []byte, size, length int) {
 	v.r.Known.notePieces(key, length)
-	if v.maxWork > 0 && v.work+size > v.maxWork {
+	huge := v.read+size > cmp.Or(v.Memory().Limit, eval.DefaultMemory)/slowCopyShare
+	if v.maxWork > 0 && v.work+size > v.maxWork || huge && v.r.Class != Huge {
 		v.fail(errSlow)
 	}
 	shares := v.r.Shared.Strings != nil && size <= longstring.MaxPlain

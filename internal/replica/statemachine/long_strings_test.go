@@ -124,6 +124,24 @@ func TestSessionsCopyNoLongStringFromItsPieces(t *testing.T) {
 	}
 }
 
+// A node runs one read of the class Huge at a time. Several copies of a long bitmap would take all the memory of a small one.
+func TestLongCopiesNeedTheClassHuge(t *testing.T) {
+	m := newMeteredTablet(t)
+	m.do(commandOf("SETRANGE k 3000000 x"))
+	for line, huge := range map[string]bool{
+		"GET k": true, "DUMP k": true, "MGET k": true, "GETRANGE k 0 -1": true, "GETRANGE k 0 1000000": false, "STRLEN k": false,
+	} {
+		for _, class := range []ReadClass{Slow, Huge} {
+			r := ReadContext{State: m.store, Class: class, Known: new(LongValues)}
+			r.Known.Running.Memory.Store(8)
+			NewData(slot.All).Read(&r, []request.Command{commandOf(line)}, nil)
+			if r.TooSlow != (huge && class != Huge) {
+				t.Errorf("%s in the class %d: TooSlow is %t", line, class, r.TooSlow)
+			}
+		}
+	}
+}
+
 func TestReadersShareALongString(t *testing.T) {
 	m, shared := newMeteredTablet(t), new(SharedStrings)
 	get := func() []byte {
@@ -143,7 +161,7 @@ func TestTheZerosOfABitmapCostNothing(t *testing.T) {
 	m := newMeteredTablet(t)
 	for _, line := range []string{
 		"SETBIT k 4294967295 1", "SETBIT k 401414245 1", "BITCOUNT k", "BITPOS k 1", "BITPOS k 0 -1", "COPY k l", "RENAME l m", "MOVE m 1",
-		"SETBIT a 8000000 1", "BITOP OR b a a", "SETRANGE k 100000000 " + strings.Repeat("\x00", 100_000),
+		"SETBIT a 8000000 1", "BITOP OR b a a", "BITOP XOR b a k", "SETRANGE k 100000000 " + strings.Repeat("\x00", 100_000),
 	} {
 		m.read, m.written = 0, 0
 		if reply := m.do(commandOf(line)); reply[0] == '-' || m.read > 8<<10 || m.written > 8<<10 {

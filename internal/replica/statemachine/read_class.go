@@ -7,9 +7,10 @@ import "errors"
 // The zero value has no bound.
 type ReadClass uint8
 
-// The classes. Each allows 16 times the work of the one before, so the repetitions waste little.
+// The classes. Medium allows 16 times the work of Quick, so the repetitions waste little.
 const (
-	Slow   ReadClass = iota // no bound
+	Huge   ReadClass = iota // no bound; a node runs one of these at a time, because of their memory
+	Slow                    // no bound of the work, but it copies only a part of eval.MemoryLimit from long strings
 	Medium                  // about 50 ms
 	Quick                   // about 3 ms, or 20,000 short elements
 
@@ -19,7 +20,10 @@ const (
 // Next returns the class for a read that has exceeded the bound of c.
 func (c ReadClass) Next() ReadClass { return c - 1 }
 
-func (c ReadClass) maxWork() int { return [...]int{Slow: 0, Medium: 32 << 20, Quick: 2 << 20}[c] }
+func (c ReadClass) maxWork() int { return [...]int{Medium: 32 << 20, Quick: 2 << 20}[c] }
+
+// slowCopyShare is the share of eval.MemoryLimit that a read of the class Slow may copy from long strings.
+const slowCopyShare = 4
 
 // errSlow means that a command has exceeded the bound of its ReadClass.
 var errSlow = errors.New("statemachine: the read needs a slower class")

@@ -161,7 +161,7 @@ func (v *readView) ScriptLimits() eval.ScriptLimits {
 	return l
 }
 
-// slowerClass is the lua.Limits.Large of a read in a class with a bound. Only the class Slow may wait for other scripts.
+// slowerClass is the lua.Limits.Large of a read in a class with a bound. Only the slower classes may wait for other scripts.
 type slowerClass readView
 
 func (v *slowerClass) Lock()   { (*readView)(v).fail(errSlow) }

@@ -36,7 +36,7 @@ const (
 // replies, and the others by the processors.
 func (l *Reads) maxRunning(class statemachine.ReadClass) int {
 	return [statemachine.ReadClasses]int{
-		statemachine.Quick: max(4, l.cfg.Lanes), statemachine.Medium: max(2, l.cfg.Lanes/2), statemachine.Slow: 3,
+		statemachine.Quick: max(4, l.cfg.Lanes), statemachine.Medium: max(2, l.cfg.Lanes/2), statemachine.Slow: 3, statemachine.Huge: 1,
 	}[class]
 }
 
@@ -57,6 +57,8 @@ type Config struct {
 	Lanes int
 	// Background is set if the node has other goroutines. Otherwise the worker evaluates all reads.
 	Background bool
+	// Slow is localread.Reader.Slow, and may be nil. Reads of the class statemachine.Huge use it, so they also wait for those of sessions.
+	Slow func(class statemachine.ReadClass, read func())
 	// Search pins a search to a state of its replica's indexes, and then calls ready. Or it ends the read.
 	Search func(g *tablet.Group, due *tablet.LongRead, ready func())
 }
@@ -173,9 +175,18 @@ func (l *Reads) startLongReads(class statemachine.ReadClass) {
 			r.Ended(request.Unknown, nil)
 		case r.due.Begin(l.node.Now, class):
 			l.running[class]++
-			l.node.Background(r.due.Run, func() { l.endLongRead(r) })
+			l.node.Background(r.run, func() { l.endLongRead(r) })
 		}
 	}
+}
+
+// run evaluates the read, on another goroutine than the worker's.
+func (r *longRead) run() {
+	if slow := r.reads.cfg.Slow; slow != nil && r.class == statemachine.Huge {
+		slow(r.class, r.due.Run)
+		return
+	}
+	r.due.Run()
 }
 
 // endLongRead continues a read after its evaluation.

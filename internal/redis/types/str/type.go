@@ -36,7 +36,11 @@ func stringEncoding(_ eval.View, _ []byte, r *record.Record) string {
 }
 
 func dumpString(v eval.View, key []byte, r *record.Record, out []byte) []byte {
-	return rdb.AppendString(out, wholeString(v, key, r))
+	if longstring.Len(r) < longstring.Long || !longstring.HasPieces(r) {
+		return rdb.AppendString(out, wholeString(v, key, r))
+	}
+	s := longstring.Of(v, key, *r)
+	return rdb.AppendLongString(out, s.Len(), func(dst []byte) []byte { return s.Append(dst, 0, s.Len()) })
 }
 
 func restoreString(v eval.View, key []byte, value *rdb.Value) {
