@@ -33,11 +33,11 @@ func forCoordinator(c request.Command) *request.Request {
 
 // Sixteen tablets that evaluate their shares of generated transactions answer like one tablet.
 func TestDividedTransactionsAnswerAsOneTablet(t *testing.T) {
-	for _, group := range append(gen.Groups(), gen.ModuleGroups()...) {
+	for _, group := range gen.Groups() {
 		t.Run(group, func(t *testing.T) {
 			s := seed.Rand.Uint64() >> 40
 			one, many := newCluster(t, sim.Config{Seed: s, Tablets: 1, Quiet: true}, 1), newCluster(t, sim.Config{Seed: s, Quiet: true}, 1)
-			commands := gen.New(gen.Config{Seed: s, Now: one.Wall(), Group: group, Large: true, Format2: true, Format3: true, Valkey: true, MaxValue: 1 << 16})
+			commands := gen.New(gen.Config{Seed: s, Now: one.Wall(), Group: group, Large: true, MaxValue: 1 << 16})
 			rounds := short.Choose(80, 20)
 			for round := range rounds {
 				var tx eval.Transaction

@@ -76,11 +76,11 @@ func bulk(s string) string { return fmt.Sprintf("$%d\r\n%s\r\n", len(s), s) }
 
 // The coordinator of sixteen tablets answers generated commands like one tablet, in batches of any size.
 func TestTheCoordinatorAnswersAsOneTablet(t *testing.T) {
-	for _, group := range append(gen.Groups(), gen.ModuleGroups()...) {
+	for _, group := range gen.Groups() {
 		t.Run(group, func(t *testing.T) {
 			s := seed.Rand.Uint64() >> 40
 			one, many := newCluster(t, sim.Config{Seed: s, Tablets: 1, Quiet: true}, 1), newCluster(t, sim.Config{Seed: s, Quiet: true}, 1)
-			commands := gen.New(gen.Config{Seed: s, Now: one.Wall(), Group: group, Large: true, Format2: true, Format3: true, Commands6: true, Valkey: true, MaxValue: 1 << 16})
+			commands := gen.New(gen.Config{Seed: s, Now: one.Wall(), Group: group, Large: true, MaxValue: 1 << 16})
 			for range 60 {
 				var batch []request.Command
 				for size := 1 + one.rng.IntN(20); len(batch) < size; {

@@ -177,7 +177,7 @@ func sampleCommands(t *testing.T, redis *Redis) (samples [][]string) {
 	}
 	must(t, redis, "ACL SETUSER all +@all ~* &*")
 	for _, group := range []string{"", "hash", "list", "set", "sorted-set", "stream", "geo", "hyperloglog", "bitmap", "scripting"} {
-		commands := gen.New(gen.Config{Seed: *seed, Now: 1_000_000, MaxValue: 64, Group: group})
+		commands := gen.New(gen.Config{Seed: *seed, UpTo: gen.Redis70, Now: 1_000_000, MaxValue: 64, Group: group})
 		for range 150 {
 			args := commands.Next()
 			spec, _ := command.Check(args, nil)

@@ -33,8 +33,8 @@ func TestKeysMoveFromRedisAndBack(t *testing.T) {
 		}
 	})
 	from, back := newTestRedis(t), newTestRedis(t)
-	for _, group := range gen.Groups() {
-		s := gen.New(gen.Config{Seed: *seed, Keys: 20, Tag: group, Group: group, Now: time.Now().UnixMilli(), MaxValue: 10_000})
+	for _, group := range gen.Collections() {
+		s := gen.New(gen.Config{Seed: *seed, UpTo: gen.Redis70, Keys: 20, Tag: group, Group: group, Now: time.Now().UnixMilli(), MaxValue: 10_000})
 		for range 200 {
 			args := s.Next()
 			if name := strings.ToLower(string(args[0])); !strings.HasPrefix(name, "flush") && name != "swapdb" && name != "select" {

@@ -17,9 +17,9 @@ import (
 // writeEverything sends random commands of all groups to the databases 0 and 3, and builds values that take several parts.
 func writeEverything(t *testing.T, r *Redis, seed uint64) {
 	t.Helper()
-	for i, group := range gen.Groups() {
+	for i, group := range gen.Collections() {
 		must(t, r, "SELECT %d", i%2*3)
-		s := gen.New(gen.Config{Seed: seed, Keys: 10, Tag: group, Group: group, Now: time.Now().UnixMilli(), MaxValue: 10_000})
+		s := gen.New(gen.Config{Seed: seed, UpTo: gen.Redis70, Keys: 10, Tag: group, Group: group, Now: time.Now().UnixMilli(), MaxValue: 10_000})
 		for range 100 {
 			args := s.Next()
 			if name := strings.ToLower(string(args[0])); !strings.HasPrefix(name, "flush") && name != "swapdb" && name != "select" {

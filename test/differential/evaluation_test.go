@@ -73,30 +73,30 @@ func do(t *testing.T, r *Redis, args ...string) []byte {
 func TestEvaluationAgreesWithRedis(t *testing.T) {
 	redis := newTestRedis(t)
 	for s := *seed; s < *seed+uint64(*seeds); s++ {
-		t.Run(fmt.Sprintf("seed=%d", s), func(t *testing.T) { compare(t, redis, gen.Config{Seed: s}, 3) })
+		t.Run(fmt.Sprintf("seed=%d", s), func(t *testing.T) { compare(t, redis, gen.Config{Seed: s, UpTo: gen.Redis70}, 3) })
 	}
 }
 
 // Job queues, sessions and leaderboards get the same replies and data from collections.
 func TestCollectionsAgreeWithRedis(t *testing.T) {
 	redis := newTestRedis(t)
-	for _, group := range gen.Groups() {
+	for _, group := range gen.Collections() {
 		for s := *seed; s < *seed+uint64(*seeds); s++ {
-			t.Run(fmt.Sprintf("%s seed=%d", group, s), func(t *testing.T) { compare(t, redis, gen.Config{Seed: s, Group: group}, 3) })
+			t.Run(fmt.Sprintf("%s seed=%d", group, s), func(t *testing.T) { compare(t, redis, gen.Config{Seed: s, UpTo: gen.Redis70, Group: group}, 3) })
 		}
 	}
 }
 
 // Values move between Quord and Redis with DUMP and RESTORE, so both write the same payloads.
 func TestDumpsAgreeWithRedis(t *testing.T) {
-	compare(t, newTestRedis(t), gen.Config{Seed: *seed, Only: []string{
+	compare(t, newTestRedis(t), gen.Config{Seed: *seed, UpTo: gen.Redis70, Only: []string{
 		"set", "append", "setrange", "incr", "incrbyfloat", "dump", "restore", "get", "pttl", "expire",
 	}}, 3)
 }
 
 // Programs that release locks with the commands of Valkey get its replies.
 func TestEvaluationAgreesWithValkey(t *testing.T) {
-	cfg := gen.Config{Seed: *seed, Valkey: true, Only: []string{
+	cfg := gen.Config{Seed: *seed, UpTo: 1, Only: []string{
 		"set", "delifeq", "get", "incr", "append", "expire", "pttl", "lpush",
 	}}
 	compare(t, newTestValkey(t), cfg, 3)
@@ -107,16 +107,16 @@ func TestEvaluationAgreesWithValkey(t *testing.T) {
 func TestFieldExpiryAgreesWithValkey(t *testing.T) {
 	server := newTestValkey(t)
 	for s := *seed; s < *seed+uint64(*seeds); s++ {
-		t.Run(fmt.Sprintf("seed=%d", s), func(t *testing.T) { compare(t, server, gen.Config{Seed: s, Group: "hash", Valkey: true}, 3) })
+		t.Run(fmt.Sprintf("seed=%d", s), func(t *testing.T) { compare(t, server, gen.Config{Seed: s, Group: "hash", UpTo: 1}, 3) })
 	}
 }
 
 // Most clients still use RESP2. Quord converts its replies, and the result must equal the reply of Redis.
 func TestEvaluationAgreesWithRedisInRESP2(t *testing.T) {
 	redis := newTestRedis(t)
-	compare(t, redis, gen.Config{Seed: *seed}, 2)
-	for _, group := range gen.Groups() {
-		compare(t, redis, gen.Config{Seed: *seed, Group: group}, 2)
+	compare(t, redis, gen.Config{Seed: *seed, UpTo: gen.Redis70}, 2)
+	for _, group := range gen.Collections() {
+		compare(t, redis, gen.Config{Seed: *seed, UpTo: gen.Redis70, Group: group}, 2)
 	}
 }
 

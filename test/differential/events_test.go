@@ -17,10 +17,10 @@ import (
 func TestEventsAgreeWithRedis(t *testing.T) {
 	redis := newTestRedis(t)
 	subscriber := subscribeToEvents(t, redis)
-	for _, group := range append([]string{""}, gen.Groups()...) {
+	for _, group := range append([]string{""}, gen.Collections()...) {
 		for s := *seed; s < *seed+uint64(*seeds+3)/4; s++ {
 			t.Run(fmt.Sprintf("%s seed=%d", group, s), func(t *testing.T) {
-				compareEvents(t, redis, subscriber, gen.Config{Seed: s, Group: group})
+				compareEvents(t, redis, subscriber, gen.Config{Seed: s, UpTo: gen.Redis70, Group: group})
 			})
 		}
 	}
@@ -30,7 +30,7 @@ func TestEventsAgreeWithRedis(t *testing.T) {
 func TestEventsAgreeWithValkey(t *testing.T) {
 	server := newTestValkey(t)
 	ofHashes := slices.DeleteFunc(gen.Commands(), func(name string) bool { return name[0] != 'h' })
-	compareEvents(t, server, subscribeToEvents(t, server), gen.Config{Seed: *seed, Group: "hash", Valkey: true, Only: ofHashes})
+	compareEvents(t, server, subscribeToEvents(t, server), gen.Config{Seed: *seed, Group: "hash", UpTo: 1, Only: ofHashes})
 }
 
 // subscribeToEvents returns a new connection that receives the events of all keys.
@@ -143,7 +143,7 @@ func compareRingEvents(t *testing.T, redis *Redis, nodes []*Redis) {
 	}
 	var history []string
 	for _, group := range []string{"", "list", "hash", "set", "sorted-set"} {
-		sequence := gen.New(gen.Config{Seed: *seed, Group: group, Tag: "tag", Now: time.Now().UnixMilli(), MaxValue: maxValue})
+		sequence := gen.New(gen.Config{Seed: *seed, UpTo: gen.Redis70, Group: group, Tag: "tag", Now: time.Now().UnixMilli(), MaxValue: maxValue})
 		for range 100 {
 			args := sequence.Next()
 			history = append(history, gen.Format(args))

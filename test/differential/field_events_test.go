@@ -72,7 +72,7 @@ func hearStory(t *testing.T, addr, classes string, now int64) (heard []string) {
 			payload = slices.Clone(reply.Text)
 		}
 	}
-	sequence := gen.New(gen.Config{Seed: *seed, Group: "hash", Keys: 3, Now: now, Only: strings.Fields("hset hmset hsetnx hdel hincrby del")})
+	sequence := gen.New(gen.Config{Seed: *seed, UpTo: gen.Redis70, Group: "hash", Keys: 3, Now: now, Only: strings.Fields("hset hmset hsetnx hdel hincrby del")})
 	for range 50 {
 		if _, err := writer.Do(sequence.Next()); err != nil {
 			t.Fatal(err)

@@ -20,7 +20,7 @@ import (
 
 // A program that sends the feed to Redis gets the keys of the cluster there. The keys lie in several tablets, so many commands are batches.
 func TestTheFeedGivesRedisEqualKeys(t *testing.T) {
-	compareReplay(t, newTestRedis8(t), append(gen.Groups(), ""), redisTakes)
+	compareReplay(t, newTestRedis8(t), append(gen.Collections(), ""), redisTakes)
 }
 
 // redisTakes reports whether Redis can store what a generated command writes. A script runs the command after its key.
@@ -79,7 +79,7 @@ func compareReplay(t *testing.T, redis *Redis, groups []string, takes func(reque
 	must(t, quord, "QUORD.SETTING history 1h")
 	cursor := string(parsed(t, do(t, quord, "QUORD.CHANGES", "$")).Elems[0].Text)
 	for _, group := range groups {
-		s := gen.New(gen.Config{Seed: *seed, Group: group, Now: time.Now().UnixMilli(), MaxValue: 10_000, Valkey: true, Format2: true, Format3: true, Commands6: true})
+		s := gen.New(gen.Config{Seed: *seed, Group: group, Now: time.Now().UnixMilli(), MaxValue: 10_000})
 		for range 8 {
 			for range *commands / 60 {
 				if c := request.NewCommand(s.Next()...); c.Spec != nil && c.Spec.IsWrite() && takes(c) {

@@ -50,14 +50,14 @@ func TestRingAgreesWithRedis(t *testing.T) {
 	t.Run("caches with NOLOOP", func(t *testing.T) { checkNoLoop(t, nodes) })
 	t.Run("publish and subscribe", func(t *testing.T) { comparePubSub(t, redis, nodes) })
 	t.Run("keys of one slot", func(t *testing.T) {
-		compareRing(t, redis, nodes, gen.Config{Seed: *seed, Tag: "tag"}, ringCommands)
+		compareRing(t, redis, nodes, gen.Config{Seed: *seed, UpTo: gen.Redis70, Tag: "tag"}, ringCommands)
 	})
 	t.Run("keys of many slots", func(t *testing.T) {
-		compareRing(t, redis, nodes, gen.Config{Seed: *seed + 1, Keys: 12}, ringCommands)
+		compareRing(t, redis, nodes, gen.Config{Seed: *seed + 1, UpTo: gen.Redis70, Keys: 12}, ringCommands)
 	})
-	for _, group := range gen.Groups() {
+	for _, group := range gen.Collections() {
 		t.Run(group+" in many slots", func(t *testing.T) {
-			compareRing(t, redis, nodes, gen.Config{Seed: *seed + 2, Group: group}, ringCommands/5)
+			compareRing(t, redis, nodes, gen.Config{Seed: *seed + 2, UpTo: gen.Redis70, Group: group}, ringCommands/5)
 		})
 	}
 	// By now the leaders are spread over the nodes: while another node takes over, events may change their order.

@@ -44,7 +44,7 @@ func compareTransactions(t *testing.T, tablets int) {
 	})
 	redis := newTestRedis(t)
 	rival := dialNode(t, redis.conn.RemoteAddr().String())
-	cfg := gen.Config{Seed: *seed, Now: time.Now().UnixMilli(), MaxValue: maxValue}
+	cfg := gen.Config{Seed: *seed, UpTo: gen.Redis70, Now: time.Now().UnixMilli(), MaxValue: maxValue}
 	d := duel{t: t, rand: rand.New(rand.NewPCG(*seed, 1)), commands: gen.New(cfg)}
 	cfg.Only = []string{"setnx", "append", "del", "incr", "getdel", "mset", "persist", "rename", "getset", "setrange", "copy"}
 	d.changes = gen.New(cfg)

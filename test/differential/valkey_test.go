@@ -32,7 +32,7 @@ func TestFormat2AgreesWithValkey(t *testing.T) {
 		"sorted-set": {"zadd", "zrem", "zscan", "del"},
 	} {
 		t.Run(fmt.Sprintf("%q", group), func(t *testing.T) {
-			compare(t, server, gen.Config{Seed: *seed, Group: group, Format2: true, Only: only}, 3)
+			compare(t, server, gen.Config{Seed: *seed, Group: group, UpTo: 2, Only: only}, 3)
 		})
 	}
 }

@@ -62,10 +62,10 @@ func TestEveryTypeIsReplayed(t *testing.T) {
 	run := func(seed uint64) {
 		one := db.Conn()
 		defer one.Close()
-		for i, group := range append(append(gen.Groups(), gen.ModuleGroups()...), "") {
+		for i, group := range gen.Groups() {
 			must(t, one.Select(ctx, i).Err())
 			s := gen.New(gen.Config{
-				Seed: seed, Keys: 8, Group: group, Now: time.Now().UnixMilli(), MaxValue: 10_000, Format2: true, Format3: true,
+				Seed: seed, Keys: 8, Group: group, Now: time.Now().UnixMilli(), MaxValue: 10_000,
 				Without: []string{"flushall", "flushdb", "swapdb"},
 			})
 			for range 150 {

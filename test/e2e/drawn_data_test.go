@@ -101,10 +101,10 @@ func (c *drawnCopy) changeSource(ctx context.Context) {
 
 // write sends generated commands of all types, changes collections of several parts, and adds to the cache.
 func (c *drawnCopy) write(ctx context.Context, round uint64) {
-	for i, group := range append(gen.Groups(), gen.ModuleGroups()...) {
+	for i, group := range gen.Groups() {
 		s := gen.New(gen.Config{
-			Seed: 2*c.seed + round, Keys: 5, Tag: group, Group: group, Now: time.Now().UnixMilli(), MaxValue: 2000, Format2: true,
-			Format3: c.format != "rdb", Without: []string{"flushall", "flushdb", "swapdb"}, // an RDB file has older streams
+			Seed: 2*c.seed + round, Keys: 5, Tag: group, Group: group, Now: time.Now().UnixMilli(), MaxValue: 2000,
+			UpTo: map[string]gen.Limit{"rdb": 2}[c.format], Without: []string{"flushall", "flushdb", "swapdb"}, // an RDB file has older streams
 		})
 		commands := [][]any{{"SELECT", i % 3}}
 		for range 40 {

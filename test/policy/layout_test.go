@@ -120,7 +120,7 @@ var layout = map[string]struct {
 	"internal/redis/command":          {pure, "acl codec collection eval eviction format ledger longstring lua parts quota rdb record resp role script search/catalog search/schema slot types/bf types/cf types/cms types/hash types/json types/list types/set types/str types/stream types/topk types/zset watch"},
 	"internal/redis/command/memview":  {pure, "collection command eval format record script slot"},
 	"internal/redis/command/manual":   {pure, "command eval format"},
-	"internal/redis/command/gen":      {pure, "hyperloglog rdb resp"},
+	"internal/redis/command/gen":      {pure, "command hyperloglog rdb resp"},
 	"internal/redis/hint":             {pure, "codec command eval ident record request resp role slot"},
 	"internal/redis/request":          {pure, "command eval"},
 
@@ -217,7 +217,7 @@ var layout = map[string]struct {
 	"internal/front/server":    {shell, "acl admin allkeys audit auth blocking budget command cursors definitions eval eviction family fanout fencing format gather hot indexing input ledger loop operator pipeline policy process pubsub record report request resp role script search/catalog search/ft search/schema secure slot slowmotion socket topology tuning usage users watching"},
 	"internal/front/sentinel":  {shell, "command eval failover ident resp secure"},
 	"internal/front/httpd":     {shell, "secure"},
-	"internal/front/web":       {shell, "admin httpd jsontext rdb report resp server sketch slot usage"},
+	"internal/front/web":       {shell, "admin command httpd jsontext rdb report resp server sketch slot usage"},
 	"internal/front/secure":    {shell, "socket"},
 	"internal/front/authority": {shell, "admin registry"},
 

@@ -80,17 +80,10 @@ const generatedKeys = 6
 // sendGenerated sends commands on each type to keys with a tag, through random nodes. A third goes alone, a third in
 // transactions, and a third from scripts, so that replicas evaluate reads too. Many are wrong on purpose.
 func sendGenerated(ctx context.Context, nodes *workload.Nodes, from release, tag string, seed uint64) (sent, succeeded int) {
-	groups := append(gen.Groups(), "")
-	if from.format >= 3 {
-		groups = append(groups, gen.ModuleGroups()...)
-	}
-	for _, group := range groups {
-		if group == gen.SketchGroup && from.format < 6 {
-			continue
-		}
+	for _, group := range gen.Groups() {
 		commands := gen.New(gen.Config{
-			Seed: seed, Keys: generatedKeys, Tag: tag, Group: group, Now: time.Now().UnixMilli(), MaxValue: 64 << 10, Valkey: true, Large: true,
-			Format2: from.format >= 2, Format3: from.format >= 3, Commands6: from.format >= 6,
+			Seed: seed, Keys: generatedKeys, Tag: tag, Group: group, Now: time.Now().UnixMilli(), MaxValue: 64 << 10, Large: true,
+			UpTo: gen.Limit(from.format),
 		})
 		for batch := 0; batch < 30 && ctx.Err() == nil; batch++ {
 			client := nodes.Random()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/front/server"
+	"github.com/quorddb/quord/internal/redis/command"
 )
 
 const (
@@ -44,10 +45,16 @@ const (
 	firstBucket
 )
 
-// waiting lists the commands that may wait on purpose, or for the long work of an operator. Their times are no latency.
-// The dashboard in deploy/monitoring leaves out the same.
-var waiting = []string{
-	"blmove", "blmovem", "blmpop", "blpop", "brpop", "brpoplpush", "bzmpop", "bzpopmax", "bzpopmin", "wait", "waitaof", "xread", "xreadgroup", "save", "sync",
+// waits reports whether a command may wait on purpose, or for the long work of an operator. Its times are no latency.
+// The dashboard in deploy/monitoring leaves out the same commands.
+func waits(name string) bool {
+	s := command.Lookup([]byte(name))
+	return s != nil && s.Blocking != nil || slices.Contains(longWork, name)
+}
+
+// longWork lists the commands that wait for replicas, or for the work of an operator.
+var longWork = []string{
+	"wait", "waitaof", "save", "sync",
 	"quord.attempt", "quord.backup", "quord.changes", "quord.keyspace", "quord.leave", "quord.recover",
 	"quord.remove", "quord.replace", "quord.setting", "quord.split", "quord.usage",
 }
@@ -56,7 +63,7 @@ func countsOf(m server.Metrics) (n counts) {
 	for _, c := range m.ByCommand {
 		n[allCommands] += c.OK.Calls + c.Failed.Calls + c.Rejected
 		n[failedCommands] += c.Failed.Calls + c.Rejected
-		if slices.Contains(waiting, c.Name) {
+		if waits(c.Name) {
 			continue
 		}
 		for i := range server.Buckets {

@@ -20,9 +20,9 @@ func TestChartsAndDashboardLeaveOutEveryCommandThatWaits(t *testing.T) {
 	for _, filter := range filters {
 		leftOut := regexp.MustCompile("^(" + string(filter[1]) + ")$")
 		for _, s := range command.List() {
-			waits := s.Blocking != nil || slices.ContainsFunc(s.Arguments, func(a eval.Argument) bool { return a.Token == "BLOCK" })
-			if listed := slices.Contains(waiting, s.Name); waits && !listed || listed != leftOut.MatchString(s.Name) {
-				t.Errorf("%s waits: %t; the console leaves it out: %t, the dashboard: %t", s.Name, waits, listed, leftOut.MatchString(s.Name))
+			blocks := s.Blocking != nil || slices.ContainsFunc(s.Arguments, func(a eval.Argument) bool { return a.Token == "BLOCK" })
+			if listed := waits(s.Name); blocks && !listed || listed != leftOut.MatchString(s.Name) {
+				t.Errorf("%s waits: %t; the console leaves it out: %t, the dashboard: %t", s.Name, blocks, listed, leftOut.MatchString(s.Name))
 			}
 		}
 	}

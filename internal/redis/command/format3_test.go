@@ -52,7 +52,7 @@ func TestNamesAreNoLaterOptions(t *testing.T) {
 func TestTheTableKnowsWhatNeedsFormat3(t *testing.T) {
 	later := 0
 	for _, group := range allGroups {
-		commands := gen.New(gen.Config{Seed: 1, Now: 1_000_000, MaxValue: 4096, Group: group, Format3: true})
+		commands := gen.New(gen.Config{Seed: 1, Now: 1_000_000, MaxValue: 4096, Group: group, UpTo: 3})
 		view := &memview.View{Time: 1_000_000, Max: 4096}
 		for range 2000 {
 			args, changes := commands.Next(), view.Changes

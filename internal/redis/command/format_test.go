@@ -35,7 +35,7 @@ func TestTheTableKnowsWhatNeedsFormat2(t *testing.T) {
 func TestFormat1LacksWhatNeedsFormat2(t *testing.T) {
 	later := 0
 	for _, group := range allGroups {
-		commands := gen.New(gen.Config{Seed: 1, Now: 1_000_000, MaxValue: 4096, Group: group, Format2: true})
+		commands := gen.New(gen.Config{Seed: 1, Now: 1_000_000, MaxValue: 4096, Group: group, UpTo: 2})
 		view := &memview.View{Time: 1_000_000, Max: 4096, Rules: format.Oldest}
 		for range 1000 {
 			args, changes := commands.Next(), view.Changes

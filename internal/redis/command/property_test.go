@@ -22,10 +22,10 @@ import (
 func sequence(t *rapid.T, now int64, groups ...string) *gen.Sequence {
 	group := rapid.SampledFrom(groups).Draw(t, "group")
 	large := rapid.Bool().Draw(t, "large")
-	return gen.New(gen.Config{Seed: rapid.Uint64().Draw(t, "seed"), Now: now, MaxValue: 4096, Valkey: true, Format2: true, Format3: true, Commands6: true, Group: group, Large: large})
+	return gen.New(gen.Config{Seed: rapid.Uint64().Draw(t, "seed"), Now: now, MaxValue: 4096, Group: group, Large: large})
 }
 
-var allGroups = slices.Concat(gen.Groups(), gen.ModuleGroups(), []string{""})
+var allGroups = gen.Groups()
 
 const anHour = 3_600_000
 

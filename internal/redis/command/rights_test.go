@@ -61,7 +61,7 @@ func TestEveryKeyThatACommandUsesIsChecked(t *testing.T) {
 		}
 	}
 	for _, group := range allGroups {
-		commands := gen.New(gen.Config{Seed: 1, Now: 1_000_000, MaxValue: 4096, Group: group, Format2: true, Format3: true, Commands6: true})
+		commands := gen.New(gen.Config{Seed: 1, Now: 1_000_000, MaxValue: 4096, Group: group})
 		view := &memview.View{Time: 1_000_000, Max: 4096}
 		for range 1000 {
 			try(view, commands.Next())

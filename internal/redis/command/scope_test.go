@@ -110,7 +110,7 @@ func TestCommandsKeepToTheirScope(t *testing.T) {
 		}
 	}
 	for _, group := range allGroups {
-		commands, view := gen.New(gen.Config{Seed: 1, Now: 1_000_000, MaxValue: 4096, Group: group, Format2: true, Format3: true, Commands6: true}), &memview.View{Time: 1_000_000, Max: 4096}
+		commands, view := gen.New(gen.Config{Seed: 1, Now: 1_000_000, MaxValue: 4096, Group: group}), &memview.View{Time: 1_000_000, Max: 4096}
 		for range 20_000 {
 			args := commands.Next()
 			if s := command.Resolve(args); s != nil && s.Eval != nil && !s.IsScript() {

@@ -15,7 +15,7 @@ func TestReadsThatUseTheTime(t *testing.T) {
 	const now, later = 1_000_000, 1_005_000
 	differing := map[string]bool{}
 	for _, group := range allGroups {
-		commands, view := gen.New(gen.Config{Seed: 1, Now: now, MaxValue: 4096, Group: group, Format2: true, Format3: true, Commands6: true}), &memview.View{Time: now, Max: 4096}
+		commands, view := gen.New(gen.Config{Seed: 1, Now: now, MaxValue: 4096, Group: group}), &memview.View{Time: now, Max: 4096}
 		for range 10_000 {
 			args := commands.Next()
 			cmd := eval.Command{Args: args, Spec: command.Resolve(args)}

@@ -244,7 +244,7 @@ func TestHistoryCostsNothing(t *testing.T) {
 	short.Skip(t, short.Size)
 	typeOf := map[string]string{"sort": "list"}
 	groupsOf := map[string][]string{}
-	for _, group := range slices.Concat(gen.Groups(), gen.ModuleGroups(), []string{""}) {
+	for _, group := range gen.Groups() {
 		kind := group
 		if churns[kind] == nil {
 			kind = typeOf[group]
@@ -258,7 +258,7 @@ func TestHistoryCostsNothing(t *testing.T) {
 	for kind := range churns {
 		aged, fresh := age(t, format.Newest, kind)
 		for _, group := range groupsOf[kind] {
-			s := gen.New(gen.Config{Seed: 1, Keys: len(agedSizes), Tag: kind, Now: someTime, Group: group, Lists: true, Valkey: true, Format2: true, Format3: true, Commands6: true})
+			s := gen.New(gen.Config{Seed: 1, Keys: len(agedSizes), Tag: kind, Now: someTime, Group: group, Lists: true})
 			for range 1500 {
 				args := s.Next()
 				spec, _ := command.Check(args, nil)

@@ -237,10 +237,10 @@ func TestValuesAboveTheLimitAreRestored(t *testing.T) {
 // The keys that generated commands leave come back as they were.
 func TestGeneratedKeysAreRestored(t *testing.T) {
 	compared := 0
-	groups := slices.Concat(gen.Groups(), []string{""}, gen.ModuleGroups())
+	groups := gen.Groups()
 	for seed := range uint64(3 * len(groups)) {
 		b := newBackedUp(t)
-		commands := gen.New(gen.Config{Seed: seed, Now: b.now, Group: groups[seed/3], Valkey: true, Format2: true, Format3: true, Large: seed%3 == 0})
+		commands := gen.New(gen.Config{Seed: seed, Now: b.now, Group: groups[seed/3], Large: seed%3 == 0})
 		for range 300 {
 			if c := request.NewCommand(commands.Next()...); c.Spec != nil && c.Spec.Eval != nil && c.Spec.CheckArity(len(c.Args)) && c.Spec.IsWrite() {
 				b.execute(uint8(seed%2), c)

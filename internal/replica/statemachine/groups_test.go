@@ -2,7 +2,6 @@ package statemachine
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -45,10 +44,10 @@ func (p *part) restart() {
 // of every group, they give the same replies and store the same bytes, and a read finds the same data as an entry of the log.
 func TestReplicasStoreTheSame(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		group := rapid.SampledFrom(slices.Concat(gen.Groups(), gen.ModuleGroups(), []string{""})).Draw(t, "group")
+		group := rapid.SampledFrom(gen.Groups()).Draw(t, "group")
 		now := int64(someTime)
 		commands := gen.New(gen.Config{
-			Seed: rapid.Uint64().Draw(t, "seed"), Now: now, MaxValue: 4096, Valkey: true, Format2: true, Format3: true, Commands6: true, Group: group, Large: rapid.Bool().Draw(t, "large"),
+			Seed: rapid.Uint64().Draw(t, "seed"), Now: now, MaxValue: 4096, Group: group, Large: rapid.Bool().Draw(t, "large"),
 		})
 		single, batched := newPart(t), newPart(t)
 		for number := range uint64(150) {
@@ -95,13 +94,13 @@ func TestReplicasStoreTheSame(t *testing.T) {
 	})
 }
 
-// The cache of a client keeps a key until its tablet reports a change. So each command of format 3 has to report each key that it changes.
+// The cache of a client keeps a key until its tablet reports a change. So each command since format 3 has to report each key that it changes.
 func TestNewCommandsReportTheirChanges(t *testing.T) {
 	const keys = 3
-	for _, group := range append(gen.ModuleGroups(), "", "sorted-set", "geo", "stream") {
+	for _, group := range []string{"", "bloom", "json", gen.SketchGroup, "list", "sorted-set", "geo", "stream"} {
 		p, reported, changes := newPart(t), map[string]bool{}, 0
 		p.applier.changed = func(c Change) { reported[string(c.Key)] = true }
-		commands := gen.New(gen.Config{Seed: 1, Keys: keys, Now: someTime, MaxValue: 4096, Format3: true, Group: group})
+		commands := gen.New(gen.Config{Seed: 1, Keys: keys, Now: someTime, MaxValue: 4096, Group: group})
 		var dumps [keys]string
 		for range 600 {
 			c := request.NewCommand(commands.Next()...)

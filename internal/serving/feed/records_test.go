@@ -111,7 +111,9 @@ func hasRecords(t *testing.T, store kv.Reader) (found bool) {
 
 // rare holds writes that the generator lacks, or seldom makes succeed.
 var rare = []string{
+	"sadd popped a b c", "spop popped 2", "xadd moved 1-1 f v", "xsetid moved 9-9",
 	"cms.initbydim counts 9 2", "cms.loadchunk counts 3 ab",
+	"cms.loadchunk counts -1 QC\x10\x00\x00\x00\x00\x00\x00\x00\x02\x00\x00\x00\x00\x00\x00\x00\x05\x00\x00\x00\x00\x00\x00\x00", // a new header
 	"_clearall", "quord.put a 1", "quord.del a", "set a 1", "delifeq a 1", "set a 1", "_swap 0 1", "_clear", "flushall", "set a 1", "swapdb 0 2", "flushdb",
 	"xadd s idmp p m * f v", "xadd s idmp p m * f v", "xadd s 99999999999999-1 f v", "xidmprecord s p n 99999999999999-1", "xcfgset s idmp-maxsize 5",
 	"xgroup create s g 0", "xgroup createconsumer s g z", "xgroup delconsumer s g z", "xreadgroup group g c streams s >", "xnack s g fail ids 1 99999999999999-1", "xclaim s g d 0 99999999999999-1 idle 5",
@@ -166,7 +168,7 @@ func TestRecordsNeedNoProtocol(t *testing.T) {
 // is off. A new write needs a form, and a generated or rare command that checks it.
 func TestReplayedCommandsGiveEqualKeys(t *testing.T) {
 	checked := map[*eval.Spec]bool{}
-	for i, group := range slices.Concat([]string{""}, gen.Groups(), gen.ModuleGroups()) {
+	for i, group := range gen.Groups() {
 		s, replayed, off := newSource(t, slot.All), mirror.New(slot.All), mirror.New(slot.All)
 		off.Index = s.Index
 		chance, database := rand.New(rand.NewPCG(uint64(i), 0)), uint8(0)
@@ -201,7 +203,7 @@ func TestReplayedCommandsGiveEqualKeys(t *testing.T) {
 		}
 		write(request.NewCommand([]byte("_function"), []byte("load"), []byte(gen.Library)))
 		sequence := gen.New(gen.Config{
-			Seed: uint64(i), Keys: 4, Group: group, Now: start, MaxValue: 100_000, Valkey: true, Format2: true, Format3: true, Commands6: true, Databases: true,
+			Seed: uint64(i), Keys: 4, Group: group, Now: start, MaxValue: 100_000, Databases: true,
 		})
 		for range generated {
 			if s.now += chance.Int64N(10); chance.IntN(100) == 0 {

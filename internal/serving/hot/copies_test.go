@@ -2,6 +2,7 @@ package hot
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -216,13 +217,14 @@ func TestLargeWorkStaysAtTheLeader(t *testing.T) {
 // For random values of all types, a copy gives the reply of the leader to each random read of one key.
 func TestCopiesReplyLikeTheLeader(t *testing.T) {
 	answered := map[string]bool{}
-	for i, group := range append(gen.Groups(), "", "", "stream", "bloom", "json") {
+	for i, group := range slices.Concat(gen.Collections(), []string{""}, gen.Groups()) {
 		n := newNode(t)
 		n.leader.Rules = []format.Number{format.Number(2), format.Oldest}[i%2]
-		if i > len(gen.Groups()) { // once more, with the commands of format 3
-			n.leader.Rules = format.Newest
+		upTo := gen.Limit(2)
+		if i > len(gen.Collections()) { // once more, with all commands
+			n.leader.Rules, upTo = format.Newest, 0
 		}
-		commands := gen.New(gen.Config{Seed: uint64(i), Group: group, Large: group != "", Valkey: true, Format2: true, Format3: i > len(gen.Groups()), Now: n.leader.Time, MaxValue: 100_000})
+		commands := gen.New(gen.Config{Seed: uint64(i), Group: group, Large: group != "", UpTo: upTo, Now: n.leader.Time, MaxValue: 100_000})
 		for step := range 1500 {
 			cmd := request.NewCommand(commands.Next()...)
 			if step == 300 { // large collections of format 1 stay as they are

@@ -15,6 +15,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
+
+	"github.com/quorddb/quord/internal/redis/command"
 )
 
 // Config describes the commands to generate.
@@ -33,19 +35,13 @@ type Config struct {
 	// Lists adds LPUSH, to create keys with another kind of value than a string, and leaves out DUMP, because the lists
 	// have no elements.
 	Lists bool
-	// Valkey adds the commands and options of the group that Valkey 9 has and Redis 7.0 lacks.
-	Valkey bool
-	// Format2 adds the commands and options of the group that format 2 has introduced. Valkey 9.1 has them.
-	Format2 bool
-	// Format3 does the same for format 3. Redis 8.8 or Valkey 9.1 has them, or a module of Redis.
-	Format3 bool
-	// Without leaves out these commands, but for the options that Format2 and Format3 add.
+	// UpTo leaves out the commands and options that a server lacks. By default, the sequence has all of them.
+	UpTo Limit
+	// Without leaves out these commands in the forms of Redis 7.0.
 	Without []string
-	// Commands6 adds the commands and options of Redis 8.10.
-	Commands6 bool
 	// Databases adds SELECT, so that the sequence uses several databases.
 	Databases bool
-	// Group selects the commands of one type; see Groups and ModuleGroups. Some commands on all types, and some on strings, are among them. Empty
+	// Group selects the commands of one type; see Groups. Some commands on all types, and some on strings, are among them. Empty
 	// means strings.
 	Group string
 	// Large lets the sequence begin with commands that create large collections. Every sequence creates some later on.
@@ -53,6 +49,18 @@ type Config struct {
 	// Only, if not empty, restricts the sequence to these commands, in lower case.
 	Only []string
 }
+
+// Limit is Redis70, or the number of a format. Valkey 9.1 has the commands of the formats 1 and 2, and Redis 8.8 those of format 3.
+type Limit int
+
+// Redis70 admits only what Redis 7.0 has.
+const Redis70 Limit = -1
+
+// laterShapes lists the commands and options that each format has added to those of Redis 7.0.
+var laterShapes = []struct {
+	since   Limit
+	byGroup map[string][]shape
+}{{1, valkeyShapes}, {2, format2Shapes}, {3, format3Shapes}, {6, commands6Shapes}}
 
 // Sequence generates commands one by one. It is not safe for concurrent use.
 type Sequence struct {
@@ -82,17 +90,10 @@ func New(cfg Config) *Sequence {
 		all = slices.Concat(groups[cfg.Group], common())
 	}
 	all = slices.DeleteFunc(slices.Clone(all), func(s shape) bool { return slices.Contains(cfg.Without, s.name) })
-	if cfg.Commands6 {
-		all = slices.Concat(all, commands6Shapes[cfg.Group])
-	}
-	if cfg.Valkey {
-		all = slices.Concat(all, valkeyShapes[cfg.Group])
-	}
-	if cfg.Format2 {
-		all = slices.Concat(all, format2Shapes[cfg.Group])
-	}
-	if cfg.Format3 {
-		all = slices.Concat(all, format3Shapes[cfg.Group])
+	for _, later := range laterShapes {
+		if cfg.UpTo == 0 || later.since <= cfg.UpTo {
+			all = slices.Concat(all, later.byGroup[cfg.Group])
+		}
 	}
 	for _, shape := range all {
 		if s.wanted(shape.name) {
@@ -172,6 +173,9 @@ func avoidHugeSample(args [][]byte) {
 // on the speed of the servers.
 func (s *Sequence) spoil(args [][]byte) [][]byte {
 	last := len(args) - 1
+	if spec := command.Lookup(args[0]); spec != nil && spec.Blocking != nil {
+		return args // another timeout could be 0, which means forever
+	}
 	name := lower(args[0])
 	if expiresFields(name) {
 		name = "expire"
@@ -182,8 +186,6 @@ func (s *Sequence) spoil(args [][]byte) [][]byte {
 			return append(args, []byte("extra"))
 		}
 		return args[:last]
-	case "blpop", "brpop", "blmove", "blmovem", "brpoplpush", "blmpop", "bzpopmin", "bzpopmax", "bzmpop", "xread", "xreadgroup":
-		return args // another timeout could be 0, which means forever
 	case "bitop": // a further argument would be a key without the tag, and a swapped one too
 		return args[:last]
 	case "zrank", "zrevrank": // Redis 7.0 accepts no further argument

@@ -251,7 +251,7 @@ var allShapes = []shape{
 	{"select", 4, []part{database}},
 }
 
-// valkeyShapes lists the commands that Config.Valkey adds to each group.
+// valkeyShapes lists the commands that format 1 adds to each group. Valkey 9 has them.
 var valkeyShapes = map[string][]shape{
 	"": {
 		{"set", 8, []part{key, value, ifEq, setWords, maybe(lifetime)}},
@@ -267,10 +267,11 @@ func ifEq(s *Sequence, args [][]byte) [][]byte { return append(args, s.anyCase("
 // Commands returns the names of all data commands in the sequences, except LPUSH.
 func Commands() []string {
 	var names []string
-	all := slices.Concat(slices.AppendSeq(slices.Collect(maps.Values(groups)), maps.Values(format2Shapes))...)
-	all = slices.Concat(slices.AppendSeq([][]shape{all}, maps.Values(format3Shapes))...)
-	all = slices.Concat(slices.AppendSeq([][]shape{all}, maps.Values(commands6Shapes))...)
-	for _, shape := range slices.Concat(shapes, slices.Concat(slices.Collect(maps.Values(valkeyShapes))...), all) {
+	all := slices.AppendSeq([][]shape{shapes}, maps.Values(groups))
+	for _, later := range laterShapes {
+		all = slices.AppendSeq(all, maps.Values(later.byGroup))
+	}
+	for _, shape := range slices.Concat(all...) {
 		if !slices.Contains(names, shape.name) {
 			names = append(names, shape.name)
 		}

@@ -283,8 +283,13 @@ var groups = map[string][]shape{
 	"sorted-set": slices.Concat(sortedSetShapes, countedSortedShapes, blockingSortedShapes), "stream": slices.Concat(streamShapes, blockingStreamShapes),
 }
 
-// Groups returns the names of the groups.
-func Groups() []string { return slices.Sorted(maps.Keys(groups)) }
+// Collections returns the groups that Redis 7.0 has besides strings.
+func Collections() []string { return slices.Sorted(maps.Keys(groups)) }
+
+// Groups returns the names of all groups.
+func Groups() []string {
+	return slices.Concat([]string{""}, Collections(), []string{"bloom", "json", SketchGroup})
+}
 
 // common returns the commands that sequences of all groups have.
 func common() (list []shape) {

@@ -1,7 +1,8 @@
 package gen
 
-// commands6Shapes lists the commands that Config.Commands6 adds to each group.
+// commands6Shapes lists the commands that format 6 adds to each group.
 var commands6Shapes = map[string][]shape{
+	SketchGroup: sketchShapes,
 	"list": {
 		{"lmovem", 10, []part{key, key, side, side, howMany}},
 		{"blmovem", 5, []part{key, key, side, side, blockingWait, maybe(howMany)}},

@@ -2,7 +2,7 @@ package gen
 
 import "strconv"
 
-// format2Shapes lists the commands that Config.Format2 adds to each group.
+// format2Shapes lists the commands that format 2 adds to each group.
 var format2Shapes = map[string][]shape{
 	"":           {{"msetex", 12, []part{countedPairs, words(2, "nx", "xx", "keepttl", "get"), maybe(lifetime)}}},
 	"hash":       {{"hscan", 6, []part{key, all, oneWord("novalues", "novalues", "noscores")}}},

@@ -7,11 +7,10 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// format3Shapes lists the commands that Config.Format3 adds to each group.
+// format3Shapes lists the commands that format 3 adds to each group.
 var format3Shapes = map[string][]shape{
-	"bloom":     filterShapes,
-	"json":      documentShapes,
-	SketchGroup: sketchShapes,
+	"bloom": filterShapes,
+	"json":  documentShapes,
 	"": append([]shape{
 		{"set", 6, []part{key, likely}},
 		{"set", 8, []part{key, likely, comparison, words(1, "keepttl"), maybe(lifetime)}},

@@ -6,9 +6,6 @@ import (
 	"strings"
 )
 
-// ModuleGroups returns the groups that only Config.Format3 has. Redis has their commands in modules.
-func ModuleGroups() []string { return []string{"bloom", "json", SketchGroup} }
-
 var filterShapes = []shape{
 	{"bf.reserve", 4, []part{key, rate, few, maybe(after("expansion", few)), words(2, "nonscaling")}},
 	{"bf.add", 4, []part{key, value}},
