@@ -140,7 +140,7 @@ func compare(t *testing.T, redis *Redis, cfg gen.Config, protocol int) {
 	do(t, redis, "SCRIPT", "FLUSH")
 	do(t, redis, "FUNCTION", "LOAD", "REPLACE", gen.Library)
 	view := &memview.View{Max: maxValue}
-	if cfg.Group == "stream" && !cfg.Format3 { // Redis 7.0 has the wrong lags too: see TestLagsAgreeWithRedis8
+	if cfg.Group == "stream" && cfg.UpTo == gen.Redis70 { // Redis 7.0 has the wrong lags too: see TestLagsAgreeWithRedis8
 		view.Rules = format.GroupLags.Since - 1
 	}
 	command.Evaluate(view, command.Find([]byte("_function")), [][]byte{[]byte("_function"), []byte("load"), []byte(gen.Library)}, nil)

@@ -49,7 +49,7 @@ func eachRedis8Sequence(t *testing.T, seeds int, run func(t *testing.T, cfg gen.
 		for s := *seed; s < *seed+uint64(seeds); s++ {
 			t.Run(fmt.Sprintf("%q seed=%d", group, s), func(t *testing.T) {
 				combinations := strings.Fields("zunion zinter zunionstore zinterstore") // TestCollectionsAgreeWithRedis has their older forms
-				run(t, gen.Config{Seed: s, Group: group, Keys: 3, UpTo: 3, Only: strings.Fields(only), Without: combinations})
+				run(t, gen.Config{Seed: s, Group: group, Keys: 3, UpTo: 3, WithoutValkey: true, Only: strings.Fields(only), Without: combinations})
 			})
 		}
 	}

@@ -37,6 +37,8 @@ type Config struct {
 	Lists bool
 	// UpTo leaves out the commands and options that a server lacks. By default, the sequence has all of them.
 	UpTo Limit
+	// WithoutValkey leaves out the additions of format 1. They follow Valkey, which refuses some combinations that Redis 8 takes.
+	WithoutValkey bool
 	// Without leaves out these commands in the forms of Redis 7.0.
 	Without []string
 	// Databases adds SELECT, so that the sequence uses several databases.
@@ -91,7 +93,7 @@ func New(cfg Config) *Sequence {
 	}
 	all = slices.DeleteFunc(slices.Clone(all), func(s shape) bool { return slices.Contains(cfg.Without, s.name) })
 	for _, later := range laterShapes {
-		if cfg.UpTo == 0 || later.since <= cfg.UpTo {
+		if (cfg.UpTo == 0 || later.since <= cfg.UpTo) && (later.since > 1 || !cfg.WithoutValkey) {
 			all = slices.Concat(all, later.byGroup[cfg.Group])
 		}
 	}
