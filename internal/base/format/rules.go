@@ -11,7 +11,7 @@ var (
 	ReadsAtEdges         = define(seven, "Short reads before and after the writes of a pipeline join their log entry, which saves a round trip.")
 	ReadingScripts       = define(seven, "A script or function with the flag `no-writes` takes no log entry, unless its pipeline has writes.")
 	SparseBitOps         = define(seven, "BITOP reads only the stored pieces of bitmaps, unless it is NOT. Their zeros count for none of its limits.")
-	NewHeaders           = define(seven, "LOADCHUNK with the cursor -1 replaces the header of a filter or sketch, so a standby or an import changes a large one in place.")
+	NewHeaders           = define(seven, "With the cursor -1, LOADCHUNK replaces the header of a filter or sketch, so a standby or an import changes a large one in place.")
 )
 
 // The rules of format 6.
