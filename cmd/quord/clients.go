@@ -18,7 +18,8 @@ func (a *app) clients() *cobra.Command {
 		Use:   "clients",
 		Short: "Who is connected to any node",
 		Long: "Show the connections of all nodes: first in groups with the same host, user, name and library, then those that have sent the\n" +
-			"most commands. The exit code is 1 if a node has not answered.",
+			"most commands. Before these come the groups that cost the most now, in commands, bytes and work.\n" +
+			"The exit code is 1 if a node has not answered.",
 		Example: "  quord clients --addr 10.0.0.1:6379\n  quord clients --count 100 --json",
 		Args:    args(cobra.NoArgs),
 	}
@@ -49,6 +50,9 @@ func (a *app) clients() *cobra.Command {
 
 func printClients(w io.Writer, all admin.Clients) error {
 	fmt.Fprintf(w, "%s\n\n", plural(all.Total, "connection"))
+	if err := printCostliest(w, all.Costliest); err != nil {
+		return err
+	}
 	rows := [][]string{{"HOST", "USER", "NAME", "LIBRARY", "CONNECTIONS", "BLOCKED", "COMMANDS"}}
 	for _, g := range all.Groups {
 		rows = append(rows, []string{
@@ -75,4 +79,23 @@ func printClients(w io.Writer, all admin.Clients) error {
 		})
 	}
 	return table(w, rows)
+}
+
+func printCostliest(w io.Writer, groups []admin.ClientGroup) error {
+	if len(groups) == 0 {
+		return nil
+	}
+	fmt.Fprintln(w, "the costliest of the last seconds:")
+	rows := [][]string{{"HOST", "USER", "NAME", "LIBRARY", "CONNECTIONS", "COMMANDS/S", "BYTES", "WORK"}}
+	for _, g := range groups {
+		rows = append(rows, []string{
+			printable(orDash(g.Host)), printable(g.User), printable(orDash(g.Name)), printable(orDash(g.Library)), strconv.Itoa(g.Connections),
+			strconv.FormatInt(g.Load.CommandsPerSecond, 10), bytesPerSecond(g.Load.BytesPerSecond), millisText(g.Load.WorkMicrosPerSecond) + "/s",
+		})
+	}
+	if err := table(w, rows); err != nil {
+		return err
+	}
+	_, err := fmt.Fprintln(w)
+	return err
 }

@@ -14,10 +14,11 @@ func fakeReport(args []string) []byte {
 		return reply(admin.Slowlog{Total: 7, Missing: []admin.MissingNode{dead, {ID: fakeOther, Addr: "b:1", Why: admin.Older}}, Commands: []admin.SlowCommand{
 			{Node: fakeID, Micros: 12500, Args: []string{"SET", "k\x1b[2J", "two words"}, Pipelined: 3, User: "app", Addr: "10.0.0.9:1"},
 			{Node: fakeID, Args: []string{"GET"}, Hidden: true},
-		}})
+		}, Culprits: []admin.SlowCommand{{Node: fakeID, Micros: 210_000, WorkMicros: 200_000, Args: []string{"EVAL"}}}})
 	case "QUORD.CLIENTS":
 		return reply(admin.Clients{
 			Total: 40, Groups: []admin.ClientGroup{{Host: "10.0.0.9", User: "a\tb", Connections: 40, Blocked: 2, Commands: 900}},
+			Costliest:   []admin.ClientGroup{{Name: "re\nport", Connections: 1, Load: admin.Load{CommandsPerSecond: 3, BytesPerSecond: 3 << 20, WorkMicrosPerSecond: 4000}}},
 			Connections: []admin.Connection{{Node: fakeID, LastCommand: "blpop", Blocked: true}},
 		})
 	}

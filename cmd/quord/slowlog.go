@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -22,6 +23,8 @@ func (a *app) slowlog() *cobra.Command {
 		Use:   "slowlog",
 		Short: "The slow commands of all nodes",
 		Long: "Show the latest entries of the slow logs of all nodes. A command is slow from `slowlog-log-slower-than` on, by default 10 ms.\n" +
+			"TOOK is the time until the reply, and WORK about the part of it in which the command was evaluated. The culprits come first:\n" +
+			"the commands that have not only waited.\n" +
 			"Arguments are hidden unless the user may read the command's keys. The exit code is 1 if a node has not answered.",
 		Example: "  quord slowlog --addr 10.0.0.1:6379\n  quord slowlog --slowest --count 5",
 		Args:    args(cobra.NoArgs),
@@ -69,16 +72,38 @@ func printSlowlog(w io.Writer, log admin.Slowlog) error {
 		_, err := fmt.Fprintln(w, "no command has been slow")
 		return err
 	}
+	if len(log.Culprits) > 0 && !slices.EqualFunc(log.Culprits, log.Commands, sameEntry) {
+		fmt.Fprintf(w, "%s, for which others may have waited\n\n", plural(len(log.Culprits), "culprit"))
+		if err := slowTable(w, log.Culprits); err != nil {
+			return err
+		}
+		fmt.Fprintln(w)
+	}
 	fmt.Fprintf(w, "%d of %s\n\n", len(log.Commands), plural(log.Total, "slow command"))
-	rows := [][]string{{"TIME", "TOOK", "NODE", "USER", "CLIENT", "NAME", "COMMAND"}}
-	for _, c := range log.Commands {
+	return slowTable(w, log.Commands)
+}
+
+func sameEntry(a, b admin.SlowCommand) bool {
+	return a.Node == b.Node && a.Addr == b.Addr && a.TimeMillis == b.TimeMillis && a.Micros == b.Micros
+}
+
+func slowTable(w io.Writer, commands []admin.SlowCommand) error {
+	rows := [][]string{{"TIME", "TOOK", "WORK", "NODE", "USER", "CLIENT", "NAME", "COMMAND"}}
+	for _, c := range commands {
+		work := "-"
+		if c.WorkMicros > 0 {
+			work = millisText(c.WorkMicros)
+		}
 		rows = append(rows, []string{
-			moment.Format(time.UnixMilli(c.TimeMillis)), fmt.Sprintf("%.1f ms", float64(c.Micros)/1000), short(c.Node),
+			moment.Format(time.UnixMilli(c.TimeMillis)), millisText(c.Micros), work, short(c.Node),
 			printable(c.User), printable(c.Addr), printable(orDash(c.Name)), commandText(c),
 		})
 	}
 	return table(w, rows)
 }
+
+// millisText formats microseconds as milliseconds.
+func millisText(micros int64) string { return fmt.Sprintf("%.1f ms", float64(micros)/1000) }
 
 // commandText returns a slow command in one line. It quotes the arguments that are no plain words.
 func commandText(c admin.SlowCommand) string {

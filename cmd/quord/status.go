@@ -88,6 +88,7 @@ func (a *app) printStatus(s admin.Status) error {
 	if s.HistoryBytes > 0 && s.Settings != nil {
 		fmt.Fprintf(a.out, "history  %s of changes, with `quord set history %s`\n", bytesText(s.HistoryBytes), s.Settings.History)
 	}
+	printLatency(a.out, &s)
 	printScrub(a.out, s.Scrub)
 	printSearch(a.out, s.Search)
 	fmt.Fprintf(a.out, "time     %s\n", tabletTime(s.Time))

@@ -45,6 +45,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "An fsync at {{ $labels.instance }} takes up to {{ $value | humanizeDuration }}"
+      - alert: QuordLatencyHigh
+        expr: sum by (job, kind) (rate(quord_late_requests_total[2m])) / sum by (job, kind) (rate(quord_timed_requests_total[2m])) > 0.001 and sum by (job, kind) (increase(quord_late_requests_total[5m])) >= 20
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the {{ $labels.kind }} requests to {{ $labels.job }} take longer than its latency-objective"
       - alert: QuordDataDamaged
         expr: quord_replicas_damaged > 0 or quord_tablets_disputed > 0 or increase(quord_damage_found_total[1h]) > 0 or increase(quord_replicas_diverged_total[1h]) > 0
         labels: {severity: warning}

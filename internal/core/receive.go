@@ -84,6 +84,8 @@ func (c *Core) handleMemberMessage(from ident.NodeID, m any) {
 		c.out.Long.HandleRequest(from, m)
 	case *wire.Invalidations:
 		c.notices.Expect(from, pubsub.Mark(*m))
+	case *wire.Work:
+		handleWork(c, m)
 	case *wire.Busy:
 		handleBusy(c, from, m)
 	default:

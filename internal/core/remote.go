@@ -23,6 +23,9 @@ type remoteWaiter struct {
 	tablet *tabletState
 	notes  tablet.ReadNotes
 	merged bool // the request has the reads of several clients
+	// commands are those of the request, and workBefore is the count of Core.Work at its arrival.
+	commands   []request.Command
+	workBefore uint64
 }
 
 // CountLookups implements tablet.LookupCounter.
@@ -69,6 +72,7 @@ func (w *remoteWaiter) Ended(o request.Outcome, replies [][]byte) {
 	if !w.write {
 		w.core.deferred.replyBytes += len(m.Replies)
 	}
+	w.tellWork()
 	if mark, due := w.core.notices.Announce(w.node); due {
 		w.core.out.Add(w.node, false, (*wire.Invalidations)(&mark))
 	}
@@ -135,6 +139,7 @@ func (c *Core) handleRequest(from ident.NodeID, m *wire.Request, fetched bool) {
 		return
 	}
 	w := &remoteWaiter{core: c, node: from, id: m.ID, write: m.Write, tablet: p, merged: router.IsMergedRead(m, commands)}
+	w.commands, w.workBefore = commands, c.Work().Count()
 	r := tablet.Request{
 		Commands: commands, Waiter: w, Known: m.Known, From: from, Ticket: m.ID, Merged: w.merged, Notes: &w.notes, Fetched: true,
 		ID: statemachine.RequestID{Node: asker, Boot: m.Boot, Number: m.Number, Low: m.Low}, Copies: m.Copies,

@@ -91,6 +91,7 @@ func (h transactionHost) Draft() statemachine.DraftConfig {
 	return statemachine.DraftConfig{
 		Store: c.store, MaxValue: c.cfg.MaxValue, ScriptLimit: int(c.heavy.Long.ScriptLimit()), Notify: c.notices.Wanted.Classes(), Cached: c.notices.Watched(),
 		Memory: c.heavy.Long.Memory(), Keyspaces: c.limit.keeper.Full(), Behind: c.limit.keeper.Behind(), Info: c.heavy.Long.Running.Info.Load(),
+		Work: c.Work(),
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/core/driver"
 	"github.com/quorddb/quord/internal/front/httpd"
+	"github.com/quorddb/quord/internal/front/latency"
 	"github.com/quorddb/quord/internal/front/server"
 )
 
@@ -197,6 +198,12 @@ func (n *Node) serverMetrics(e httpd.Emitter) {
 	e.Gauge("quord_search_cursors_limit", "Limit of quord_search_cursors.", float64(m.Cursors.MaxOpen))
 	e.Gauge("quord_search_cursors_bytes", "Memory of the rows that these cursors keep.", float64(m.Cursors.Bytes))
 	e.Gauge("quord_search_cursors_limit_bytes", "Limit of quord_search_cursors_bytes.", float64(m.Cursors.MaxBytes))
+	for kind, n := range m.Timed {
+		name := latency.Kind(kind).String()
+		e.Counter("quord_timed_requests_total", "Reads and writes of this node's clients. A pipeline counts once.", float64(n.Requests), "kind", name)
+		e.Counter("quord_late_requests_total", "Those that took longer than quord_latency_objective_seconds, without a wait for data.", float64(n.Late), "kind", name)
+	}
+	e.Gauge("quord_latency_objective_seconds", "The parameter latency-objective; 0 means none.", m.Objective.Seconds())
 	hotMetrics(e, &m.Hot)
 	for _, r := range m.Reads {
 		e.Counter("quord_reads_total", "Reads by the level of the client's choice, and by who has answered: this node's replica, the leader, a quorum of replicas, or a copy of a hot value.",

@@ -117,11 +117,12 @@ var layout = map[string]struct {
 	"internal/redis/search/document":  {pure, "collection eval geo jsondoc jsonpath jsontext record search/aggregate search/schema search/shard"},
 	"internal/redis/search/ft":        {pure, "codec eval jsontext record resp search/aggregate search/catalog search/document search/query search/scan search/schema search/shard"},
 	"internal/redis/search/exchange":  {pure, "codec resp"},
-	"internal/redis/command":          {pure, "acl codec collection eval eviction format ledger longstring lua parts quota rdb record resp role script search/catalog search/schema slot types/bf types/cf types/cms types/hash types/json types/list types/set types/str types/stream types/topk types/zset watch"},
+	"internal/redis/command":          {pure, "acl codec collection eval eviction format ledger longstring lua parts quota rdb record resp role script search/catalog search/schema slot types/bf types/cf types/cms types/hash types/json types/list types/set types/str types/stream types/topk types/zset watch worklog"},
 	"internal/redis/command/memview":  {pure, "collection command eval format record script slot"},
 	"internal/redis/command/manual":   {pure, "command eval format"},
 	"internal/redis/command/gen":      {pure, "command hyperloglog rdb resp"},
 	"internal/redis/hint":             {pure, "codec command eval ident record request resp role slot"},
+	"internal/redis/worklog":          {pure, "eval record"},
 	"internal/redis/request":          {pure, "command eval"},
 
 	"internal/cluster/jointoken":  {pure, "ident"},
@@ -142,7 +143,7 @@ var layout = map[string]struct {
 	"internal/replica/tabletime":    {pure, ""},
 	"internal/replica/deletions":    {pure, "codec kv"},
 	"internal/replica/txn":          {pure, "codec command eval format record request resp role slot watch"},
-	"internal/replica/statemachine": {pure, "backlog codec collection command deletions eval eviction format growth hint history ident kv ledger longstring pages parts quota record recorder request resp role script slot txn watch"},
+	"internal/replica/statemachine": {pure, "backlog codec collection command deletions eval eviction format growth hint history ident kv ledger longstring pages parts quota record recorder request resp role script slot txn watch worklog"},
 	"internal/replica/tablet":       {pure, "backlog codec eval eviction format hint ident kv links pages quota request role slot slowmotion statemachine tabletime txn"},
 	"internal/replica/recovery":     {pure, "ident kv membership registry request slot statemachine tablet"},
 	"internal/replica/backlog":      {pure, "codec history kv request resp slot txn"},
@@ -198,7 +199,7 @@ var layout = map[string]struct {
 		`acks admin backlog census clocks collection command coordinator cut disks distance eval eventlog eviction failover family fetching format growth heavy hint hints history ident indexing
 		kv lag layouts limits links localread locate longread membership mover notices outage pages participant pipeline placement policy pubsub quorum quota
 		readiness record recovery registry request resp ring router scrub serving sessiontoken slot spread statemachine survey surveys tablet tabletime txn upgrade
-		waits wire witness`,
+		waits wire witness worklog`,
 	},
 	"internal/core/driver": {pure, "core ident kv membership notices request"},
 
@@ -212,9 +213,10 @@ var layout = map[string]struct {
 	"internal/front/audit":     {shell, "ident"},
 	"internal/front/report":    {shell, "acl admin command eval record resp role"},
 	"internal/front/usage":     {shell, "admin command eval fanout record request resp slot"},
+	"internal/front/latency":   {pure, "admin"},
 	"internal/front/process":   {shell, ""},
 	"internal/front/topology":  {pure, "resp slot"},
-	"internal/front/server":    {shell, "acl admin allkeys audit auth blocking budget command cursors definitions eval eviction family fanout fencing format gather hot indexing input ledger loop operator pipeline policy process pubsub record report request resp role script search/catalog search/ft search/schema secure slot slowmotion socket topology tuning usage users watching"},
+	"internal/front/server":    {shell, "acl admin allkeys audit auth blocking budget command cursors definitions eval eviction family fanout fencing format gather hot indexing input ledger loop operator pipeline policy process pubsub record report request resp role script search/catalog search/ft search/schema secure slot slowmotion socket topology tuning usage users watching latency worklog"},
 	"internal/front/sentinel":  {shell, "command eval failover ident resp secure"},
 	"internal/front/httpd":     {shell, "secure"},
 	"internal/front/web":       {shell, "admin command httpd jsontext rdb report resp server sketch slot usage"},
@@ -226,7 +228,7 @@ var layout = map[string]struct {
 		shell,
 		`acl admin audit authority census command config core driver eval failover family format hints hot httpd ident indexing jointoken kv layouts ledger links loop membership mover
 		notices operator peer pipeline policy pubsub recovery registry request resp ring role search/ft secure sentinel server slot slowmotion statemachine store topology web
-		wire disks placement`,
+		wire disks placement latency`,
 	},
 
 	"internal/sim/carts":  {pure, ""},

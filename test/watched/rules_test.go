@@ -23,7 +23,7 @@ type trouble struct {
 // healthy holds the series to which the rules compare those of troubles.
 var healthy = map[string]string{
 	"quord_commands_total": "0+1000x90", "quord_disk_floor_bytes": "100x90", "quord_clients_limit": "100x90", "quord_hints_limit_bytes": "100x90",
-	"quord_hints_waiting": "0x90", "quord_hints_copies": "0x90", "quord_tls_handshakes_total": "0+1x90", "quord_search_memory_limit_bytes": "100x90",
+	"quord_timed_requests_total": "0+10000x90", "quord_hints_waiting": "0x90", "quord_hints_copies": "0x90", "quord_tls_handshakes_total": "0+1x90", "quord_search_memory_limit_bytes": "100x90",
 	`quord_fsync_seconds_bucket{le="0.25"}`: "0+100x90", `quord_fsync_seconds_bucket{le="1"}`: "0+100x90", `quord_fsync_seconds_bucket{le="+Inf"}`: "0+100x90",
 }
 
@@ -37,6 +37,8 @@ var troubles = []trouble{
 	{"QuordDiskFillsUp", "quord_store_disk_free_bytes", "300000-1000x90", 70, 80},
 	{"QuordDiskSlow", `quord_fsync_seconds_bucket{le="0.25"}`, "0+100x20 2090+90x60", 29, 40},
 	{"QuordDiskSlow", "quord_disk_slow", "0x9 1x80", 19, 21},
+	{"QuordLatencyHigh", "quord_late_requests_total", "0+9x20 200+20x60", 24, 28},
+	{"QuordLatencyHigh", "quord_late_requests_total", "0x9 5000x20 5020+20x60", 15, 38},
 	{"QuordDataDamaged", "quord_damage_found_total", "0x9 1x80", 75, 10},
 	{"QuordHintsWait", "quord_hints_waiting", "0x9 3x80", 19, 21},
 	{"QuordHintsWait", "quord_hints_copies", "0x9 3x80", 19, 21},

@@ -123,8 +123,11 @@ type Status struct {
 	LargestSlot *KeptSlot `json:"largest_slot"`
 	Upgrade     Upgrade   `json:"upgrade"`
 	Backups     Backups   `json:"backups"`
-	// HotKeys holds the first few hot keys of all nodes that the user may read, the busiest one first.
+	// HotKeys holds the first few hot keys of all nodes that the user may read, the busiest one first. Those at the end may be there
+	// for their bytes or their work.
 	HotKeys []HotKey `json:"hot_keys"`
+	// Latency is nil in the status of a node that is older than 0.7.0.
+	Latency *Latency `json:"latency,omitempty"`
 	// RejectedHints counts the hints that tablets could not apply, and keep for the operator. LostHints counts those beyond their bound.
 	RejectedHints int64 `json:"rejected_hints"`
 	LostHints     int64 `json:"lost_hints"`

@@ -18,6 +18,8 @@ const (
 // Slowlog answers QUORD.SLOWLOG.
 type Slowlog struct {
 	Commands []SlowCommand `json:"commands"`
+	// Culprits is like Commands, but leaves out those that have only waited.
+	Culprits []SlowCommand `json:"culprits"`
 	// Total counts the entries in the slow logs of the nodes that have answered.
 	Total   int           `json:"total"`
 	Missing []MissingNode `json:"missing_nodes"`
@@ -28,10 +30,12 @@ type SlowCommand struct {
 	Node       string `json:"node"`
 	TimeMillis int64  `json:"time_ms"` // since 1970
 	Micros     int64  `json:"took_us"`
+	// WorkMicros estimates the part of Micros in which the command was evaluated. It is 0 below a quarter of a millisecond.
+	WorkMicros int64 `json:"work_us"`
 	// Args are shortened as in SLOWLOG. If Hidden is set, the user may not read them, and only the command's name is left.
 	Args   []string `json:"args"`
 	Hidden bool     `json:"hidden"`
-	// Pipelined counts the further commands of the pipeline, whose time is included.
+	// Pipelined counts the further commands of the pipeline, whose time and work are included. Args are those with the most work.
 	Pipelined int    `json:"pipelined"`
 	User      string `json:"user"`
 	Addr      string `json:"addr"`
@@ -45,7 +49,10 @@ type Clients struct {
 	// Groups begins with the group that has the most connections, and Connections with the one that has sent the most commands.
 	Groups      []ClientGroup `json:"groups"`
 	Connections []Connection  `json:"connections"`
-	Missing     []MissingNode `json:"missing_nodes"`
+	// Costliest has the groups that have a load, and CostliestConnections the connections. Both begin with the highest Load.Cost.
+	Costliest            []ClientGroup `json:"costliest"`
+	CostliestConnections []Connection  `json:"costliest_connections"`
+	Missing              []MissingNode `json:"missing_nodes"`
 	// EarlierTool is one of the connections with the name role.EarlierToolName, or nil. The lists above may be too short to show it.
 	EarlierTool *Connection `json:"earlier_tool,omitempty"`
 }
@@ -59,6 +66,7 @@ type ClientGroup struct {
 	Connections int    `json:"connections"`
 	Blocked     int    `json:"blocked"`
 	Commands    int64  `json:"commands"`
+	Load        Load   `json:"load"`
 }
 
 // Connection is a part of a line of CLIENT LIST.
@@ -77,6 +85,7 @@ type Connection struct {
 	Commands    int64  `json:"commands"`
 	BytesIn     int64  `json:"bytes_in"`
 	BytesOut    int64  `json:"bytes_out"`
+	Load        Load   `json:"load"`
 }
 
 // Usage answers QUORD.USAGE. It counts only the keys that the user may read.

@@ -60,6 +60,7 @@ func someMessages() []Message {
 		&IndexSurvey{Ticket: 300},
 		&IndexReport{Ticket: 300, Indexes: []byte("indexes")},
 		&Invalidations{Origin: 1 << 63, Number: 300},
+		&Work{Command: 1 << 63, Work: 300},
 		&Busy{Milliseconds: 1750},
 		&Part{Transfer: 300, Size: 1 << 30, Offset: 1 << 22, Data: []byte("data")},
 		&PartRequest{Transfer: 300, Offset: 1 << 22},

@@ -74,6 +74,7 @@
 //	BackupPage          ticket, the text of a problem, the next cursor, then items (package parts)
 //	BackupNotice        backup, its state (1 byte), tablet
 //	Invalidations       origin and number of the sender's latest message about changed keys (package pubsub)
+//	Work                hash of a command in the next Response, and its work (package worklog)
 //	SyncedWrites        number of synced writes on the sender's disk (8 bytes, big endian): the first message of every
 //	                    frame
 //	Lane                the lane of the frame (1 byte, package links), for the sender's transport: the second message of a frame

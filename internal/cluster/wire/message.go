@@ -62,6 +62,7 @@ const (
 	KindInvalidations
 	KindKeysRequest
 	KindKeysReply
+	KindWork
 )
 
 // Message is a message from one node to another.
@@ -700,6 +701,8 @@ func decode(kind Kind, body []byte) (any, error) {
 		m = &Part{Transfer: r.Uvarint(), Size: r.Uvarint(), Offset: r.Uvarint(), Data: r.Rest()}
 	case KindPartRequest:
 		m = &PartRequest{Transfer: r.Uvarint(), Offset: r.Uvarint()}
+	case KindWork:
+		m = &Work{r.Uvarint(), r.Uvarint()}
 	case KindInvalidations:
 		m = &Invalidations{r.Uvarint(), r.Uvarint()}
 	case KindBusy:

@@ -20,7 +20,7 @@ func ownClients(all []admin.Connection, rows int) answer {
 	for i := range all {
 		c := &all[i]
 		c.Name, c.Library = shortened(c.Name, maxName), shortened(c.Library, maxName)
-		groups[i] = admin.ClientGroup{Host: c.Addr, User: c.User, Name: c.Name, Library: c.Library, Connections: 1, Commands: c.Commands}
+		groups[i] = admin.ClientGroup{Host: c.Addr, User: c.User, Name: c.Name, Library: c.Library, Connections: 1, Commands: c.Commands, Load: c.Load}
 		if host, _, err := net.SplitHostPort(c.Addr); err == nil {
 			groups[i].Host = host
 		}
@@ -32,7 +32,26 @@ func ownClients(all []admin.Connection, rows int) answer {
 			earlierTool = &found
 		}
 	}
-	return answer{Total: len(all), Groups: largestGroups(groups, max(rows, leastGroups)), Connections: busiest(all, rows), EarlierTool: earlierTool}
+	groups = largestGroups(groups, len(groups))
+	return answer{
+		Total: len(all), EarlierTool: earlierTool,
+		Groups: firstAndCostliest(groups, max(rows, leastGroups), groupLoad), Connections: firstAndCostliest(busiest(all, len(all)), rows, connectionLoad),
+	}
+}
+
+func groupLoad(g admin.ClientGroup) admin.Load     { return g.Load }
+func connectionLoad(c admin.Connection) admin.Load { return c.Load }
+
+// costliest returns up to n elements that have a load, the one with the highest cost first.
+func costliest[T any](list []T, n int, load func(T) admin.Load) []T {
+	list = slices.DeleteFunc(slices.Clone(list), func(e T) bool { return load(e).Cost() == 0 })
+	slices.SortStableFunc(list, func(a, b T) int { return cmp.Compare(load(b).Cost(), load(a).Cost()) })
+	return first(list, n)
+}
+
+// firstAndCostliest returns the first n elements, and the n costliest of the others.
+func firstAndCostliest[T any](list []T, n int, load func(T) admin.Load) []T {
+	return append(first(list, n), costliest(list[min(n, len(list)):], n, load)...)
 }
 
 // largestGroups adds up the groups that have the same names, and returns the n largest ones.
@@ -49,6 +68,7 @@ func largestGroups(parts []admin.ClientGroup, n int) []admin.ClientGroup {
 		sums[at].Connections += p.Connections
 		sums[at].Blocked += p.Blocked
 		sums[at].Commands += p.Commands
+		sums[at].Load.Add(p.Load)
 	}
 	slices.SortStableFunc(sums, func(a, b admin.ClientGroup) int {
 		return cmp.Or(cmp.Compare(b.Connections, a.Connections), cmp.Compare(b.Commands, a.Commands))
@@ -82,6 +102,8 @@ func (r *Reports) Clients(ctx context.Context, v Viewer, count int) (admin.Clien
 			out.EarlierTool, a.EarlierTool.Node = a.EarlierTool, a.node
 		}
 	}
-	out.Groups, out.Connections = largestGroups(out.Groups, count), busiest(out.Connections, count)
+	groups := largestGroups(out.Groups, len(out.Groups))
+	out.Costliest, out.CostliestConnections = costliest(groups, count, groupLoad), costliest(out.Connections, count, connectionLoad)
+	out.Groups, out.Connections = first(groups, count), busiest(out.Connections, count)
 	return out, nil
 }

@@ -68,6 +68,7 @@ type answer struct {
 	Unknown     bool                `json:"unknown,omitempty"`
 	Total       int                 `json:"total,omitempty"`
 	Slow        []Slow              `json:"slow,omitempty"`
+	Culprits    []Slow              `json:"culprits,omitempty"`
 	Groups      []admin.ClientGroup `json:"groups,omitempty"`
 	Connections []admin.Connection  `json:"connections,omitempty"`
 	EarlierTool *admin.Connection   `json:"earlier_tool,omitempty"`

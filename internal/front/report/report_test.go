@@ -285,3 +285,19 @@ func FuzzAnswer(f *testing.F) {
 		}
 	})
 }
+
+// A client with few commands and most of the bytes comes first among the costliest, also if it is beyond the rows of the other lists.
+func TestClientsRankByTheirCost(t *testing.T) {
+	var n network
+	all := []admin.Connection{{Name: "large", Commands: 1, Load: admin.Load{BytesPerSecond: 1 << 30}}, {Name: "idle", Commands: 9000}}
+	for i := range 2 * leastGroups {
+		all = append(all, admin.Connection{Name: fmt.Sprint(i), Commands: 1000, Load: admin.Load{CommandsPerSecond: 1000}})
+	}
+	r := n.add(t, "a", nil, nil)
+	n.add(t, "b", nil, all)
+	got, err := r.Clients(t.Context(), viewer(t, "~* +@all"), 1)
+	if err != nil || len(got.Costliest) != 1 || got.Costliest[0].Name != "large" || got.CostliestConnections[0].Name != "large" ||
+		got.Groups[0].Name != "idle" || got.Connections[0].Name != "idle" {
+		t.Errorf("%+v, %v", got, err)
+	}
+}

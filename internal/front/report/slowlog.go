@@ -18,6 +18,9 @@ type SlowlogOptions struct {
 type Slow struct {
 	TimeMicros int64 `json:"time_us"`
 	Micros     int64 `json:"took_us"`
+	// WorkMicros is that of admin.SlowCommand. Culprit is set if the command has not only waited.
+	WorkMicros int64 `json:"work_us,omitempty"`
+	Culprit    bool  `json:"culprit,omitempty"`
 	// Args are shortened as in SLOWLOG. Omits is set if some are left out.
 	Args  [][]byte `json:"args"`
 	Omits bool     `json:"omits,omitempty"`
@@ -47,11 +50,11 @@ func (o SlowlogOptions) choose(list []Slow) []Slow {
 
 func ownSlowlog(all []Slow, o SlowlogOptions) answer {
 	slices.Reverse(all)
-	a := answer{Total: len(all), Slow: o.choose(all)}
-	for i := range a.Slow {
-		a.Slow[i].Name = shortened(a.Slow[i].Name, maxName)
+	for i := range all {
+		all[i].Name = shortened(all[i].Name, maxName)
 	}
-	return a
+	culprits := slices.DeleteFunc(slices.Clone(all), func(s Slow) bool { return !s.Culprit })
+	return answer{Total: len(all), Slow: o.choose(all), Culprits: o.choose(culprits)}
 }
 
 // requireSlowlog returns Denied unless the viewer may run SLOWLOG GET, or both QUORD.SLOWLOG and SLOWLOG LEN. SLOWLOG GET hides
@@ -72,24 +75,40 @@ func (r *Reports) Slowlog(ctx context.Context, v Viewer, o SlowlogOptions) (admi
 	if err != nil {
 		return admin.Slowlog{}, err
 	}
-	out := admin.Slowlog{Commands: []admin.SlowCommand{}, Missing: missing}
-	var all []Slow
+	out := admin.Slowlog{Missing: missing}
+	var all, culprits []Slow
 	for _, a := range answers {
 		out.Total += a.Total
-		for _, s := range a.Slow {
-			if s.node = a.node; len(s.Args) > 0 {
-				all = append(all, s)
-			}
+		all, culprits = appendOfNode(all, a.Slow, a.node), appendOfNode(culprits, a.Culprits, a.node)
+	}
+	out.Commands, out.Culprits = v.show(o.choose(all)), v.show(o.choose(culprits))
+	return out, nil
+}
+
+// appendOfNode appends the entries in the answer of a node.
+func appendOfNode(all, entries []Slow, node string) []Slow {
+	for _, s := range entries {
+		if s.node = node; len(s.Args) > 0 {
+			all = append(all, s)
 		}
 	}
-	for _, s := range o.choose(all) {
-		c := admin.SlowCommand{Node: s.node, TimeMillis: s.TimeMicros / 1000, Micros: s.Micros, Pipelined: s.Pipelined, User: s.User, Addr: s.Addr, Name: s.Name}
+	return all
+}
+
+// show returns entries with the arguments that the viewer may read.
+func (v Viewer) show(entries []Slow) []admin.SlowCommand {
+	shown := []admin.SlowCommand{}
+	for _, s := range entries {
+		c := admin.SlowCommand{
+			Node: s.node, TimeMillis: s.TimeMicros / 1000, Micros: s.Micros, WorkMicros: s.WorkMicros, Pipelined: s.Pipelined,
+			User: s.User, Addr: s.Addr, Name: s.Name,
+		}
 		args := v.visibleArgs(&s)
 		for _, arg := range args {
 			c.Args = append(c.Args, string(arg))
 		}
 		c.Hidden = len(args) < len(s.Args)
-		out.Commands = append(out.Commands, c)
+		shown = append(shown, c)
 	}
-	return out, nil
+	return shown
 }

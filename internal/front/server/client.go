@@ -140,12 +140,12 @@ func (s *Server) connections() []admin.Connection {
 	list := make([]admin.Connection, len(sessions))
 	for i, c := range sessions {
 		c.mu.Lock()
-		name, library := c.name, strings.TrimSpace(c.libName+" "+c.libVer)
+		name, library, load := c.name, strings.TrimSpace(c.libName+" "+c.libVer), c.load(now)
 		c.mu.Unlock()
 		list[i] = admin.Connection{
 			ID: c.id, Addr: c.addr, User: c.rights.name(), Name: name, Library: library, Database: int(c.database.Load()),
 			AgeSec: int64(max(0, now.Sub(c.since)).Seconds()), IdleSec: int64(max(0, now.Sub(time.Unix(0, c.active.Load()))).Seconds()),
-			Blocked: c.blocked.Load() != nil, Commands: c.commands.Load(), BytesIn: c.in.Load(), BytesOut: c.out.Load(),
+			Blocked: c.blocked.Load() != nil, Commands: c.commands.Load(), BytesIn: c.in.Load(), BytesOut: c.out.Load(), Load: load,
 		}
 		if e := c.last.Load(); e != nil {
 			list[i].LastCommand = e.name

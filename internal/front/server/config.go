@@ -12,6 +12,7 @@ import (
 	"github.com/quorddb/quord/internal/front/secure"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/redis/search/ft"
+	"github.com/quorddb/quord/internal/redis/worklog"
 	"github.com/quorddb/quord/internal/serving/family"
 )
 
@@ -36,6 +37,8 @@ type Config struct {
 	Searches *ft.Commands `json:"-"`
 	// Marks tells which messages about changed keys to expect; it may be nil.
 	Marks ChangeMarks `json:"-"`
+	// Work has the latest commands that were much work; it may be nil.
+	Work *worklog.Log `json:"-"`
 	// Families gets the commands of clients; it may be nil.
 	Families *family.Detector `json:"-"`
 	// Loops run the sessions; nil means goroutines.

@@ -57,6 +57,11 @@
 // A trail writes logins, refusals, administrative commands and writes to the audit log (audit.go).
 // Flushes and changes of settings and users also go to package report, with or without that log (noteChange).
 //
+// # Costs
+//
+// With its replies, a session counts a batch in the latency of the status, and finds the work of its commands (costs.go). The work goes to
+// the slow log, to the load of the client, and with the bytes to the hot keys.
+//
 // # RDB files
 //
 // SYNC sends one moment of the cluster to `redis-cli --rdb` (sync.go). Config.RDB makes the file, as a client within the process.

@@ -14,11 +14,11 @@ import (
 func (c *session) emit(b *batch, start time.Time) error {
 	c.caching.awaitOwnChanges() // before a long reply leaves
 	took := time.Since(start)
+	delay, timed := took, untimed
 	if b.resumed.After(start) {
-		c.noteSlow(b, time.Since(b.resumed))
-	} else {
-		c.noteSlow(b, took)
+		delay = time.Since(b.resumed)
 	}
+	c.noteSlow(b, delay, c.findWork(b, delay))
 	if c.pipeline.Failed() {
 		b.More() // long replies reach the client at once
 	}
@@ -41,7 +41,14 @@ func (c *session) emit(b *batch, start time.Time) error {
 			if k.queue != nil {
 				c.emitQueue(k.queue, reply, &counting)
 			}
+			for j := range k.queue {
+				timed = max(timed, k.queue[j].entry.timing)
+			}
+			timed = max(timed, k.entry.timing)
 			counting.add(k.entry, reply)
+		}
+		if bytes := int(k.size) + len(reply) + len(value); c.costs.Picks(int64(bytes) + int64(k.work)) {
+			c.countCost(k, bytes)
 		}
 		if k.partlyMuted {
 			if err := c.putUnmuted(b, k, reply); err != nil {
@@ -64,6 +71,7 @@ func (c *session) emit(b *batch, start time.Time) error {
 	c.caching.awaitOwnChanges() // replyOf may have executed further writes
 	b.out = c.caching.appendHeld(b.out)
 	counting.end()
+	c.srv.noteLatency(timed, delay)
 	c.commands.Add(int64(len(b.calls)))
 	c.srv.counted.commands.Add(uint64(len(b.calls)))
 	if len(b.calls) > 0 {

@@ -56,8 +56,34 @@ func (h *host) Random() uint64 { return rand.Uint64() }
 // another processor.
 const slowRead = 100 * time.Microsecond
 
+// Submit implements fanout.Host.
+func (h *host) Submit(reqs []*request.Request) {
+	for i := 0; h.session != nil && i < len(reqs); i++ {
+		h.session.asked.add(reqs[i])
+	}
+	h.Backend.Submit(reqs)
+}
+
 // TryRead implements fanout.Host.
 func (h *host) TryRead(at time.Duration, r *request.Request) bool {
+	before := h.work()
+	ok := h.tryRead(at, r)
+	if ok && h.work() != before {
+		h.session.asked.add(r)
+	}
+	return ok
+}
+
+// work returns the count of Config.Work, or 0 if the host works for no client.
+func (h *host) work() uint64 {
+	if h.session == nil {
+		return 0
+	}
+	return h.session.srv.cfg.Work.Count()
+}
+
+// tryRead is like TryRead for the commands of a plan, which need not be remembered.
+func (h *host) tryRead(at time.Duration, r *request.Request) bool {
 	begun := time.Now()
 	ok := h.Backend.TryRead(at, r)
 	if time.Since(begun) > slowRead*slowmotion.Stretch {

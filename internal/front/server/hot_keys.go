@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/front/latency"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/serving/family"
@@ -58,7 +59,7 @@ func notePipeline(c *session, calls []call) {
 	c.srv.cfg.Families.NotePipeline(&c.families, uint8(c.database.Load()), keys[:len(calls)])
 }
 
-// quordStatus implements QUORD.STATUS. It adds the hot keys of all nodes, and names only keys that the user may read.
+// quordStatus implements QUORD.STATUS. It adds the hot keys and the latency of all nodes, and names only keys that the user may read.
 func quordStatus(c *session, _ [][]byte, out []byte) []byte {
 	s := c.srv
 	hides := func(database int, key string) bool {
@@ -69,9 +70,11 @@ func quordStatus(c *session, _ [][]byte, out []byte) []byte {
 		if s.repeatsEvents() {
 			status.Warnings = append(slices.Clip(status.Warnings), repeatedEventsWarning)
 		}
-		keys := hot.Sum(append(s.hot.Metrics().Hottest, s.othersHotKeys.ask(s.backend)...))
-		keys = slices.DeleteFunc(keys, func(k admin.HotKey) bool { return hides(k.Database, k.Key) })
-		status.HotKeys = keys[:min(len(keys), shownHotKeys)]
+		all := s.ownActivity()
+		all.add(s.othersHotKeys.ask(s.backend))
+		all.latency.Explain(status, s.params.Load().objective)
+		keys := slices.DeleteFunc(hot.Sum(all.keys), func(k admin.HotKey) bool { return hides(k.Database, k.Key) })
+		status.HotKeys = hot.First(keys, shownHotKeys)
 		if largest := status.LargestCollection; largest != nil && hides(largest.Database, largest.Key) {
 			status.LargestCollection = nil
 		}
@@ -93,7 +96,31 @@ func quordStatus(c *session, _ [][]byte, out []byte) []byte {
 	})
 }
 
-// othersHotKeys asks the other nodes for their hot keys. Callers share the question that is under way.
+// activity is what the sessions of some nodes add to the status.
+type activity struct {
+	keys    []admin.HotKey
+	latency latency.Report
+}
+
+func (s *Server) ownActivity() *activity { return &activity{s.hot.Report(), s.latency.Report()} }
+
+func (a *activity) add(other *activity) {
+	a.keys = append(a.keys, other.keys...)
+	a.latency.Add(&other.latency)
+}
+
+// append appends the answer to hotKeysQuestion. Before 0.7.0, nodes neither send nor read what follows the keys.
+func (a *activity) append(out []byte) []byte { return a.latency.Append(hot.AppendReport(out, a.keys)) }
+
+func decodeActivity(answer []byte) *activity {
+	keys, err := resp.Len(answer)
+	if err != nil {
+		return &activity{}
+	}
+	return &activity{hot.DecodeReport(answer[:keys]), latency.Decode(answer[keys:])}
+}
+
+// othersHotKeys asks the other nodes for their hot keys, and with them for their latency. Callers share the question that is under way.
 type othersHotKeys struct {
 	mu       sync.Mutex
 	question *hotKeysAnswers // guarded by mu; nil if none is under way
@@ -103,12 +130,12 @@ type othersHotKeys struct {
 type hotKeysAnswers struct {
 	until time.Time // callers wait no longer
 	done  chan struct{}
-	keys  []admin.HotKey // valid after done
+	sum   activity // valid after done
 }
 
-// ask returns the hot keys of the other nodes, or none if a node has not answered within hotKeysWait: an operator needs the status most
-// when a node hangs. The caller must not modify them.
-func (o *othersHotKeys) ask(backend Backend) []admin.HotKey {
+// ask returns the activity of the other nodes, or none if a node has not answered within hotKeysWait: an operator needs the status most
+// when a node hangs. The caller must not modify it.
+func (o *othersHotKeys) ask(backend Backend) *activity {
 	o.mu.Lock()
 	q := o.question
 	if q == nil {
@@ -116,7 +143,7 @@ func (o *othersHotKeys) ask(backend Backend) []admin.HotKey {
 		o.question = q
 		go func() {
 			for _, report := range backend.AskAll(resp.AppendCommand(nil, "quord.status", hotKeysQuestion), 0) {
-				q.keys = append(q.keys, hot.DecodeReport(report)...)
+				q.sum.add(decodeActivity(report))
 			}
 			o.mu.Lock()
 			defer o.mu.Unlock()
@@ -127,8 +154,8 @@ func (o *othersHotKeys) ask(backend Backend) []admin.HotKey {
 	o.mu.Unlock()
 	select {
 	case <-q.done:
-		return q.keys
+		return &q.sum
 	case <-time.After(time.Until(q.until)):
-		return nil
+		return &activity{}
 	}
 }

@@ -112,11 +112,11 @@ func TestTheStatusDoesNotWaitForASilentNode(t *testing.T) {
 	key := admin.HotKey{Key: "k", ReadsPerSecond: 100}
 	backend := others{signal: make(chan struct{}), reports: map[string][]byte{"other": hot.AppendReport(nil, []admin.HotKey{key})}}
 	var o othersHotKeys
-	if got := o.ask(backend); got != nil {
+	if got := o.ask(backend).keys; got != nil {
 		t.Errorf("without an answer: %+v", got)
 	}
 	close(backend.signal)
-	awaitThat(t, "the keys of the other node", func() bool { got := o.ask(backend); return len(got) == 1 && got[0] == key })
+	awaitThat(t, "the keys of the other node", func() bool { got := o.ask(backend).keys; return len(got) == 1 && got[0] == key })
 }
 
 func TestTheStatusNamesOnlyKeysThatTheUserMayRead(t *testing.T) {

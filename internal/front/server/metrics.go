@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorddb/quord/internal/front/auth"
 	"github.com/quorddb/quord/internal/front/cursors"
+	"github.com/quorddb/quord/internal/front/latency"
 	"github.com/quorddb/quord/internal/front/process"
 	"github.com/quorddb/quord/internal/serving/hot"
 )
@@ -126,6 +127,10 @@ type Metrics struct {
 	Batches, Commands uint64
 	SplitUps          uint64
 
+	// Timed counts the reads and the writes of admin.Latency, by latency.Kind. CONFIG RESETSTAT leaves them.
+	Timed     [2]latency.Count
+	Objective time.Duration
+
 	Hot       hot.Metrics
 	Cursors   cursors.Usage
 	Reads     []ReadMetrics     // only sources with at least one read
@@ -157,10 +162,11 @@ func (s *Server) Metrics() Metrics {
 		AuthFailed: c.authFailed.Load(), Oversize: c.oversize.Load(),
 		BytesIn: c.bytesIn.Load(), BytesOut: c.bytesOut.Load(), Batches: c.batches.Load(), Commands: c.commands.Load(),
 		SplitUps: c.splits.Load(),
-		Hot:      s.hot.Metrics(),
-		Cursors:  s.cursors.Usage(),
-		Reads:    c.reads.load(),
-		Errors:   s.errors.load(),
+		Timed:    [2]latency.Count{s.latency.Total(latency.Read), s.latency.Total(latency.Write)}, Objective: s.params.Load().objective,
+		Hot:     s.hot.Metrics(),
+		Cursors: s.cursors.Usage(),
+		Reads:   c.reads.load(),
+		Errors:  s.errors.load(),
 	}
 	for _, e := range s.table {
 		m.add(e)

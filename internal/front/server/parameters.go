@@ -26,8 +26,10 @@ type parameters struct {
 	slowlogLen int
 	// latencyThreshold is the duration from which LATENCY records an event; 0 means never.
 	latencyThreshold time.Duration
-	tracking         bool
-	percentiles      []float64
+	// objective is the wanted bound of p99.9; 0 means none.
+	objective   time.Duration
+	tracking    bool
+	percentiles []float64
 	// idleTimeout closes a connection that has sent nothing for this time; 0 means never.
 	idleTimeout time.Duration
 	// maxMemory limits the data of the cluster in bytes; 0 means no limit. The core enforces it, with this policy.
@@ -69,6 +71,9 @@ var runtimeParameters = []parameter{
 	}, nil},
 	{"latency-monitor-threshold", always("0"), func(p *parameters, v string) string {
 		return intParameter(v, 0, math.MaxInt64, func(n int64) { p.latencyThreshold = scaled(n, time.Millisecond) })
+	}, nil},
+	{"latency-objective", always("300"), func(p *parameters, v string) string {
+		return intParameter(v, 0, math.MaxInt32, func(n int64) { p.objective = scaled(n, time.Millisecond) })
 	}, nil},
 	{"latency-tracking", always("yes"), func(p *parameters, v string) string {
 		if !strings.EqualFold(v, "yes") && !strings.EqualFold(v, "no") {

@@ -18,7 +18,7 @@ import (
 // plan adds one command to the batch. It executes a command of the session immediately and adds a command on keys to the
 // plan.
 func (c *session) plan(b *batch, cmd resp.Command) {
-	b.calls = append(b.calls, call{args: cmd.Args, muted: c.mute(), origin: c.trail.origin()})
+	b.calls = append(b.calls, call{args: cmd.Args, muted: c.mute(), origin: c.trail.origin(), database: uint8(c.database.Load()), size: uint32(cmd.Size)})
 	slowmotion.Spend(slowmotion.Parsing, 1)
 	b.bytes += cmd.Size
 	b.mark = len(b.inline)

@@ -12,7 +12,6 @@ import (
 	"github.com/quorddb/quord/internal/front/topology"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
-	"github.com/quorddb/quord/internal/serving/hot"
 )
 
 // PUBSUB speaks of the subscriptions on all nodes. The session sends the command to the other nodes and combines their
@@ -91,7 +90,7 @@ func (s *Server) Answer(question []byte) []byte {
 			return resp.AppendInt(nil, s.answerForClients(string(v.Elems[1].Text), args))
 		}
 	case hotKeysQuestion:
-		return hot.AppendReport(nil, s.hot.Metrics().Hottest)
+		return s.ownActivity().append(nil)
 	case listenersQuestion:
 		return s.topics.listeners.report()
 	case reportQuestion:

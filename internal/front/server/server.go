@@ -16,6 +16,7 @@ import (
 	"github.com/quorddb/quord/internal/front/budget"
 	"github.com/quorddb/quord/internal/front/cursors"
 	"github.com/quorddb/quord/internal/front/input"
+	"github.com/quorddb/quord/internal/front/latency"
 	"github.com/quorddb/quord/internal/front/operator"
 	"github.com/quorddb/quord/internal/front/report"
 	"github.com/quorddb/quord/internal/front/usage"
@@ -78,6 +79,7 @@ type Server struct {
 	floors          pipeline.Floors
 	verdicts        pipeline.Verdicts
 	slowlog         slowlog
+	latency         latency.Recorder
 	spikes          spikes
 	rates           rates
 	couriers        couriers

@@ -9,6 +9,7 @@ import (
 	"github.com/quorddb/quord/internal/front/report"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/redis/worklog"
 )
 
 const (
@@ -20,6 +21,8 @@ const (
 
 // slowlog holds the latest slow commands of this node's clients, for SLOWLOG. The time of a command begins when it was
 // read, and ends when its reply is ready; so it includes the time for which the log was written on a majority.
+//
+// One command with much work makes all others slow. So a full log drops the oldest entry that has only waited, if there is one.
 type slowlog struct {
 	mu      sync.Mutex
 	entries []slowEntry // newest last
@@ -36,9 +39,11 @@ type slowEntry struct {
 	user                string
 	database, pipelined int
 	omits               bool // some arguments are left out
+	work                time.Duration
+	culprit             bool // the entry has not only waited
 }
 
-// add records a command, and removes the oldest ones beyond limit.
+// add records a command, and removes one if there are more than limit.
 func (l *slowlog) add(e slowEntry, limit int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -49,21 +54,26 @@ func (l *slowlog) add(e slowEntry, limit int) {
 }
 
 func (l *slowlog) cut(limit int) {
-	if extra := len(l.entries) - limit; extra > 0 {
-		l.entries = slices.Delete(l.entries, 0, extra)
+	if limit == 0 {
+		l.entries = nil
+	}
+	for len(l.entries) > limit {
+		oldest := max(slices.IndexFunc(l.entries, func(e slowEntry) bool { return !e.culprit }), 0)
+		copy(l.entries[1:], l.entries[:oldest]) // only culprits, which are few
+		l.entries[0], l.entries = slowEntry{}, l.entries[1:]
 	}
 }
 
-// trim removes the oldest entries beyond limit.
+// trim removes the entries beyond limit.
 func (l *slowlog) trim(limit int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.cut(limit)
 }
 
-// noteSlow records the batch in SLOWLOG and LATENCY if it took long. The commands of a pipeline run together, so its first
-// command stands for all.
-func (c *session) noteSlow(b *batch, took time.Duration) {
+// noteSlow records the batch in SLOWLOG and LATENCY if it took long. The commands of a pipeline run together, so the one with the most
+// work stands for all, or else the first one.
+func (c *session) noteSlow(b *batch, took, work time.Duration) {
 	p := c.srv.params.Load()
 	if p.latencyThreshold > 0 && took >= p.latencyThreshold {
 		c.srv.spikes.add(spikeOf(b), c.srv.cfg.Now(), took)
@@ -71,22 +81,48 @@ func (c *session) noteSlow(b *batch, took time.Duration) {
 	if p.slowerThan < 0 || took < p.slowerThan || p.slowlogLen == 0 {
 		return
 	}
-	i := slices.IndexFunc(b.calls, func(k call) bool {
-		if k.queue == nil && k.entry.spec.Flags&eval.SkipSlowlog != 0 { // EXEC stands for its commands
-			return false
+	i := -1
+	for j := range b.calls {
+		if (i < 0 || b.calls[j].work > b.calls[i].work) && mayShow(&b.calls[j]) {
+			i = j
 		}
-		return k.args != nil && !k.rejected && !secret(k.entry.spec) && (len(k.queue) == 0 || !secret(k.queue[0].entry.spec))
-	})
+	}
 	if i < 0 {
 		return
 	}
 	c.mu.Lock()
 	name := c.name
 	c.mu.Unlock()
+	args := slowestOf(&b.calls[i], b.worked)
 	c.srv.slowlog.add(slowEntry{
-		at: c.srv.cfg.Now(), took: took, args: shownArgs(b.calls[i].args, len(b.calls)-1), client: c.addr, name: name,
-		user: c.rights.name(), database: databaseOf(c, b.calls[i:]), pipelined: len(b.calls) - 1, omits: len(b.calls[i].args) > slowArgs,
+		at: c.srv.cfg.Now(), took: took, args: shownArgs(args, len(b.calls)-1), client: c.addr, name: name,
+		user: c.rights.name(), database: databaseOf(c, b.calls[i:]), pipelined: len(b.calls) - 1, omits: len(args) > slowArgs,
+		work: work, culprit: work >= p.slowerThan/2, // half, because work is an estimate
 	}, p.slowlogLen)
+}
+
+// mayShow reports whether the slow log may show a call.
+func mayShow(k *call) bool {
+	if k.queue == nil && k.entry.spec.Flags&eval.SkipSlowlog != 0 { // EXEC stands for its commands
+		return false
+	}
+	return k.args != nil && !k.rejected && !secret(k.entry.spec) && (len(k.queue) == 0 || !secret(k.queue[0].entry.spec))
+}
+
+// slowestOf returns the arguments of a call, or those of the command with the most work if it is a transaction.
+func slowestOf(k *call, worked worklog.Entries) [][]byte {
+	args, most := k.args, int64(0)
+	for i := 0; k.work > 0 && i < len(k.queue); i++ {
+		q := &k.queue[i]
+		work := worked.Work(worklog.HashOf(q.args))
+		if q.entry.spec.IsScript() {
+			work = max(work, 1) // the tablet may have got other arguments, with the user's rights
+		}
+		if work > most && !secret(q.entry.spec) {
+			args, most = q.args, work
+		}
+	}
+	return args
 }
 
 // databaseOf returns the database of the first of the session's latest calls, or report.AnyDatabase if they may have changed it.
@@ -109,6 +145,7 @@ func (l *slowlog) list() []report.Slow {
 		list[i] = report.Slow{
 			TimeMicros: e.at.UnixMicro(), Micros: e.took.Microseconds(), Args: e.args[:len(e.args)-min(e.pipelined, 1)], Omits: e.omits,
 			Database: e.database, Pipelined: e.pipelined, User: e.user, Addr: e.client, Name: e.name,
+			WorkMicros: e.work.Microseconds(), Culprit: e.culprit,
 		}
 	}
 	return list

@@ -26,6 +26,7 @@ type entry struct {
 	listsKeys bool
 	// asksTablets: the handler waits for tablets, and may answer TRYAGAIN or CLUSTERDOWN.
 	asksTablets bool
+	timing      timing
 	// waits: the handler may wait for as long as the client says.
 	waits bool
 	// publishes: the command publishes a message. forSubscribers: a client in RESP2 may use it while it has subscriptions.
@@ -117,7 +118,7 @@ var immediate = map[string]bool{"multi": true, "exec": true, "discard": true, "w
 func newTable() (map[*eval.Spec]*entry, *entry, error) {
 	table := map[*eval.Spec]*entry{}
 	add := func(parent, spec *eval.Spec) error {
-		e := &entry{spec: spec, name: spec.FullName()}
+		e := &entry{spec: spec, name: spec.FullName(), timing: timingOf(spec)}
 		e.barrier = spec.Where == eval.Cluster || barriers[e.name] || waitForGroups[e.name]
 		e.asksTablets = spec.Where == eval.Cluster && !strings.HasPrefix(e.name, "quord.") || waitForGroups[e.name]
 		e.staysOnLoop = e.name == "watch" || e.name == "scan" || e.name == "randomkey" || e.name == "wait" || e.name == "waitaof" || e.name == "ft.search"

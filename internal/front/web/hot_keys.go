@@ -1,6 +1,9 @@
 package web
 
 import (
+	"cmp"
+	"slices"
+
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/front/server"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -8,12 +11,13 @@ import (
 
 // hotKey is admin.HotKey for a page.
 type hotKey struct {
-	Name   string  `json:"name"`
-	ID     *string `json:"id"`
-	DB     int64   `json:"db"`
-	Reads  int64   `json:"reads"`
-	Writes int64   `json:"writes"`
-	Copies int64   `json:"copies"`
+	Name   string     `json:"name"`
+	ID     *string    `json:"id"`
+	DB     int64      `json:"db"`
+	Reads  int64      `json:"reads"`
+	Writes int64      `json:"writes"`
+	Copies int64      `json:"copies"`
+	Load   admin.Load `json:"load"`
 }
 
 // notableKeys are the keys and the indexes that the status names.
@@ -32,11 +36,13 @@ func readNotableKeys(q *query) (any, error) {
 	keys := notableKeys{Hot: []hotKey{}, Indexes: indexesOf(status)}
 	for _, k := range field(status, "hot_keys").Elems {
 		name := string(field(k, "key").Text)
+		reads, writes := number(k, "reads_per_second"), number(k, "writes_per_second")
 		keys.Hot = append(keys.Hot, hotKey{
-			Name: display(name, maxText), ID: idOf(name), DB: number(k, "database"),
-			Reads: number(k, "reads_per_second"), Writes: number(k, "writes_per_second"), Copies: number(k, "copies"),
+			Name: display(name, maxText), ID: idOf(name), DB: number(k, "database"), Reads: reads, Writes: writes, Copies: number(k, "copies"),
+			Load: admin.Load{CommandsPerSecond: reads + writes, BytesPerSecond: number(k, "bytes_per_second"), WorkMicrosPerSecond: number(k, "work_us_per_second")},
 		})
 	}
+	slices.SortStableFunc(keys.Hot, func(a, b hotKey) int { return cmp.Compare(b.Load.Cost(), a.Load.Cost()) })
 	if c := field(status, "largest_collection"); len(c.Elems) > 0 {
 		keys.Largest = &admin.Collection{
 			Key: display(string(field(c, "key").Text), maxText), Database: int(number(c, "database")), Type: string(field(c, "type").Text),

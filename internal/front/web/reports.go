@@ -22,11 +22,13 @@ const (
 // slowlog answers like QUORD.SLOWLOG.
 func (c *Console) slowlog(q *query) (any, error) {
 	log, err := c.cfg.Server().Reports().Slowlog(q.ctx, q.visitor.Viewer(), report.SlowlogOptions{Count: reportRows, Slowest: q.Get("order") == "slowest"})
-	for i := range log.Commands {
-		s := &log.Commands[i]
-		displayAll(&s.User, &s.Addr, &s.Name)
-		for k := range s.Args {
-			displayAll(&s.Args[k])
+	for _, list := range [][]admin.SlowCommand{log.Commands, log.Culprits} {
+		for i := range list {
+			s := &list[i]
+			displayAll(&s.User, &s.Addr, &s.Name)
+			for k := range s.Args {
+				displayAll(&s.Args[k])
+			}
 		}
 	}
 	return log, err
@@ -35,13 +37,17 @@ func (c *Console) slowlog(q *query) (any, error) {
 // clients answers like QUORD.CLIENTS.
 func (c *Console) clients(q *query) (any, error) {
 	all, err := c.cfg.Server().Reports().Clients(q.ctx, q.visitor.Viewer(), reportRows)
-	for i := range all.Groups {
-		g := &all.Groups[i]
-		displayAll(&g.Host, &g.User, &g.Name, &g.Library)
+	for _, list := range [][]admin.ClientGroup{all.Groups, all.Costliest} {
+		for i := range list {
+			g := &list[i]
+			displayAll(&g.Host, &g.User, &g.Name, &g.Library)
+		}
 	}
-	for i := range all.Connections {
-		n := &all.Connections[i]
-		displayAll(&n.Addr, &n.User, &n.Name, &n.Library)
+	for _, list := range [][]admin.Connection{all.Connections, all.CostliestConnections} {
+		for i := range list {
+			n := &list[i]
+			displayAll(&n.Addr, &n.User, &n.Name, &n.Library)
+		}
 	}
 	return all, err
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/redis/watch"
+	"github.com/quorddb/quord/internal/redis/worklog"
 )
 
 // maxTransactionWork returns the bound for the work of a transaction, and of SORT (see View.Spend). Beyond it, they have no effect. All
@@ -43,7 +44,11 @@ func execute(v eval.View, exec *eval.Command, out []byte) []byte {
 		if v.RESP3() && resp.IsNullArray(out[reply:]) {
 			out = resp.AppendNull(out[:reply])
 		}
+		before := work.spent
 		problem := work.add(c.Spec)
+		if work.spent-before >= worklog.Least {
+			noteWork(v, &c, work.spent-before)
+		}
 		if m := v.Memory(); len(out)-start > m.Reply {
 			problem = m.Named(fmt.Sprintf("its replies take more than %d bytes", m.Reply))
 		}
@@ -53,6 +58,13 @@ func execute(v eval.View, exec *eval.Command, out []byte) []byte {
 		}
 	}
 	return out
+}
+
+// noteWork lets the slow log name the slow command of a transaction.
+func noteWork(v eval.View, c *eval.Command, work int) {
+	if n, ok := v.(worklog.Noter); ok {
+		n.NoteWork(&eval.Command{Args: c.Args}, work) // a copy, so that c stays on the stack
+	}
 }
 
 func evaluateInner(v eval.View, c *eval.Command, out []byte) []byte {

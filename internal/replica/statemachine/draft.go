@@ -19,6 +19,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/redis/script"
 	"github.com/quorddb/quord/internal/redis/watch"
+	"github.com/quorddb/quord/internal/redis/worklog"
 	"github.com/quorddb/quord/internal/replica/txn"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
@@ -100,6 +101,8 @@ type DraftConfig struct {
 	MaxWork int
 	// Hear, if not nil, is that of a command.Listener.
 	Hear func(reply []byte)
+	// Work gets the commands that were much work; it may be nil.
+	Work *worklog.Log
 }
 
 const (
@@ -181,6 +184,7 @@ func (d *Draft) evaluate(c *request.Command) (reply []byte, complete bool) {
 	defer func() {
 		m.Tx.endCommand()
 		d.work, d.store.peeking = d.work+v.work, false
+		v.NoteWork(c, v.work)
 		cause := recover()
 		if m.Tx.err != nil && intact && d.cfg.Source.Guesses() > 0 { // a page that is not fetched yet looks like damage
 			m.Tx.err, cause = nil, errGuessing

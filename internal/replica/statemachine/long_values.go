@@ -8,6 +8,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/longstring"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/worklog"
 	"github.com/quorddb/quord/internal/storage/kv"
 	"github.com/zeebo/xxh3"
 )
@@ -33,6 +34,8 @@ type LongValues struct {
 	Result LongResult
 	// Collections remembers the largest collections.
 	Collections LargeCollections
+	// Work has the latest commands that were much work.
+	Work worklog.Log
 }
 
 // longSizes holds sizes by the hashes of the keys, the lengths of strings with pieces by the inverted hashes, and the work of slow

@@ -27,7 +27,7 @@ func (a *Applier) EvaluateShare(r *ReadContext, s *txn.Share, commands []txn.Sha
 	}
 	source := newTabletSource(data, r, len(commands), s.MaxBytes)
 	d := NewDraft(DraftConfig{
-		Source: source, Store: noStore{}, Layout: data.layout, MaxWork: maxShareWork,
+		Source: source, Store: noStore{}, Layout: data.layout, MaxWork: maxShareWork, Work: r.Known.workLog(),
 		Format: s.Format, MaxValue: s.MaxValue, Memory: s.Memory, Notify: s.Notify, Cached: s.Cached, History: history.ID(s.History), Role: s.Role,
 	})
 	fits := d.evaluateShare(s, commands, source, &result)

@@ -6,6 +6,9 @@
 // of ballots: for the ballot's leader if it is that key, otherwise against it. A key that leads its ballot takes the place of a
 // colder key in a small table, which counts its further samples. A key is hot while it has hotSamples in the last one or two periods.
 //
+// A key may also be hot for its bytes or its work, with few commands. A CostSampler picks commands by these, and a second table counts
+// the samples. That is only for reports.
+//
 // # Copies
 //
 // A read at the level stale of a hot key makes the node fetch the key's value from the leader, with the internal command _value.
@@ -24,5 +27,6 @@
 // Sources: Boyer and Moore, MJRTY (1981), for the ballots; Metwally et al., Space-Saving (ICDT 2005), for the table; Dabek et al.,
 // Wide-area cooperative storage with CFS (SOSP 2001), for copies of popular values outside of their replicas.
 //
-// Concurrency: Any goroutine may use Keys, and none takes a lock. A race may lose a sample. The package is pure.
+// Concurrency: Any goroutine may use Keys, and only a sample of a CostSampler takes a lock. A race may lose a sample.
+// The package is pure.
 package hot

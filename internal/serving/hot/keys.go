@@ -36,6 +36,7 @@ type Keys struct {
 	cfg    Config
 	host   Host
 	sketch sketch
+	costly costlyKeys
 
 	fetching atomic.Int32 // fetches under way
 	fetches  atomic.Uint64

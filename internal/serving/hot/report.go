@@ -12,8 +12,8 @@ import (
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
-// maxReported bounds the keys that a node reports.
-const maxReported = 16
+// A node reports up to maxReported keys for their commands, and maxCostly further ones for their cost.
+const maxReported, maxCostly = 16, 8
 
 // Metrics describes the hot keys of a node.
 type Metrics struct {
@@ -54,6 +54,31 @@ func (k *Keys) Metrics() Metrics {
 	return m
 }
 
+// Report returns the hottest keys and the costliest ones, in the order of Sum.
+func (k *Keys) Report() []admin.HotKey {
+	keys, added := k.Metrics().Hottest, 0
+	for _, c := range k.costly.list(k.host.Now()) {
+		if i := slices.IndexFunc(keys, func(h admin.HotKey) bool { return h.Key == c.Key && h.Database == c.Database }); i >= 0 {
+			keys[i].BytesPerSecond, keys[i].WorkMicrosPerSecond = c.BytesPerSecond, c.WorkMicrosPerSecond
+		} else if added < maxCostly {
+			keys, added = append(keys, c), added+1
+		}
+	}
+	return Sum(keys)
+}
+
+// First returns the first n keys of a result of Sum, and then the costly ones among the n/2 with the highest cost, in the same order.
+func First(keys []admin.HotKey, n int) (first []admin.HotKey) {
+	costliest := slices.Clone(keys)
+	SortByCost(costliest)
+	for i, key := range keys {
+		if i < n || key.BytesPerSecond+key.WorkMicrosPerSecond > 0 && slices.Index(costliest, key) < n/2 {
+			first = append(first, key)
+		}
+	}
+	return first
+}
+
 // copies yields the copies of the hot keys, and drops all others.
 func (k *Keys) copies(now time.Duration) iter.Seq2[*entry, *value] {
 	return func(yield func(*entry, *value) bool) {
@@ -80,6 +105,8 @@ func Sum(reported []admin.HotKey) (sums []admin.HotKey) {
 		sums[i].ReadsPerSecond += key.ReadsPerSecond
 		sums[i].WritesPerSecond += key.WritesPerSecond
 		sums[i].Copies += key.Copies
+		sums[i].BytesPerSecond += key.BytesPerSecond
+		sums[i].WorkMicrosPerSecond += key.WorkMicrosPerSecond
 	}
 	slices.SortFunc(sums, func(a, b admin.HotKey) int {
 		return cmp.Or(cmp.Compare(b.ReadsPerSecond+b.WritesPerSecond, a.ReadsPerSecond+a.WritesPerSecond),
@@ -89,12 +116,12 @@ func Sum(reported []admin.HotKey) (sums []admin.HotKey) {
 }
 
 // AppendReport appends keys for another node. The report is an array in RESP, with an array for each key: its name, database, reads,
-// writes and copies. A later release may add elements to these.
+// writes and copies, and since 0.7.0 its bytes and its work. A later release may add elements to these.
 func AppendReport(out []byte, keys []admin.HotKey) []byte {
 	out = resp.AppendArray(out, len(keys))
 	for _, key := range keys {
-		out = resp.AppendBulk(resp.AppendArray(out, 5), key.Key)
-		for _, n := range [...]int64{int64(key.Database), key.ReadsPerSecond, key.WritesPerSecond, int64(key.Copies)} {
+		out = resp.AppendBulk(resp.AppendArray(out, 7), key.Key)
+		for _, n := range [...]int64{int64(key.Database), key.ReadsPerSecond, key.WritesPerSecond, int64(key.Copies), key.BytesPerSecond, key.WorkMicrosPerSecond} {
 			out = resp.AppendInt(out, n)
 		}
 	}
@@ -108,21 +135,22 @@ func DecodeReport(text []byte) (keys []admin.HotKey) {
 	if err != nil {
 		return nil
 	}
-	for _, key := range report.Elems[:min(len(report.Elems), maxReported)] {
-		var n [4]int64
-		if len(key.Elems) <= len(n) {
+	most := [...]int64{record.Databases - 1, math.MaxInt32, math.MaxInt32, math.MaxInt32, 1 << 48, 1 << 38} // sums do not overflow
+	for _, key := range report.Elems[:min(len(report.Elems), maxReported+maxCostly)] {
+		var n [6]int64
+		if len(key.Elems) < 5 {
 			return nil
 		}
-		for i := range n {
+		for i := range min(len(n), len(key.Elems)-1) {
 			var ok bool
-			if n[i], ok = key.Elems[1+i].Int(); !ok || n[i] < 0 || n[i] > math.MaxInt32 {
+			if n[i], ok = key.Elems[1+i].Int(); !ok || n[i] < 0 || n[i] > most[i] {
 				return nil
 			}
 		}
-		if n[0] >= record.Databases {
-			return nil
-		}
-		keys = append(keys, admin.HotKey{Key: string(key.Elems[0].Text), Database: int(n[0]), ReadsPerSecond: n[1], WritesPerSecond: n[2], Copies: int(n[3])})
+		keys = append(keys, admin.HotKey{
+			Key: string(key.Elems[0].Text), Database: int(n[0]), ReadsPerSecond: n[1], WritesPerSecond: n[2], Copies: int(n[3]),
+			BytesPerSecond: n[4], WorkMicrosPerSecond: n[5],
+		})
 	}
 	return keys
 }

@@ -43,20 +43,27 @@ const client = (user, name, addr) => html("div", { class: "wraps" }, user, name 
 const command = (c) => html("div", { class: "wraps clipped" }, code(c.args.map((arg) => (arg === "" || arg.includes(" ") ? `"${arg}"` : arg)).join(" ")),
   html("span", { class: "quiet" }, c.hidden && " with arguments that you may not read", c.pipelined > 0 && ` and ${c.pipelined} more in its pipeline`));
 
+/** @param {number} us */
+const work = (us) => (us > 0 ? duration(us / 1000) : "–");
+
 /** @param {Slowlog} log */
-function showSlowlog({ commands, total, missing_nodes: missing }) {
+function showSlowlog({ commands: all, culprits, total, missing_nodes: missing }) {
+  const commands = order === "culprits" ? culprits : all;
   fill(byId("slow-count"), total > 0 && `${commands.length} of ${count(total)}`);
-  fill(byId("slowlog"), ...missingNodes(missing), commands.length === 0 ? note("No command has been slow.") :
-    table(["Time", "#Took", "Node", "Client", "Command"],
-      commands.map((c) => [clock(c.time_ms), duration(c.took_us / 1000), badge(c.node), client(c.user, c.name, c.addr), command(c)])));
+  fill(byId("slowlog"), ...missingNodes(missing), commands.length === 0 ? note(total > 0 ? "The slow commands have only waited." : "No command has been slow.") :
+    table(["Time", "#Took", "#Work", "Node", "Client", "Command"],
+      commands.map((c) => [clock(c.time_ms), duration(c.took_us / 1000), work(c.work_us), badge(c.node), client(c.user, c.name, c.addr), command(c)])));
 }
 
 /** @param {Clients} clients */
-function showClients({ total, groups, connections, missing_nodes: missing }) {
+function showClients({ total, groups, costliest, connections, missing_nodes: missing }) {
   fill(byId("client-count"), plural(total, "connection"));
   fill(byId("clients"), ...missingNodes(missing), groups.length === 0 ? note("No client is connected.") :
     table(["Client", "Library", "#Connections", "#Blocked", "#Commands"], groups.map((g) =>
       [client(g.user, g.name, g.host), html("div", { class: "wraps" }, g.library || "–"), count(g.connections), count(g.blocked), count(g.commands)])));
+  fill(byId("costliest"), costliest.length === 0 ? note("No client is active.") :
+    table(["Client", "#Connections", "#Commands", "#Bytes", "#Work"], costliest.map(({ user, name, host, connections: n, load }) =>
+      [client(user, name, host), count(n), count(load.commands_per_second), bytes(load.bytes_per_second), work(load.work_us_per_second)])));
   fill(byId("connections"), connections.length === 0 ? note("No client is connected.") :
     table(["Node", "Client", "Last command", "#Database", "#Age", "#Idle", "#Commands", "#Received", "#Sent"], connections.map((c) => [
       badge(c.node), client(c.user, c.name, c.addr), (c.last_command.replace("|", " ") || "–") + (c.blocked ? ", blocked" : ""), String(c.database),
@@ -71,7 +78,7 @@ const failIn = (...ids) => (error) => ids.forEach((id) => fill(byId(id), problem
 
 const commands = poll("figures", 4000, showCommands, failIn("commands"));
 const slowlog = poll("slowlog", onRequest, showSlowlog, failIn("slowlog"), () => ({ order }));
-const clients = poll("clients", onRequest, showClients, failIn("clients", "connections"));
+const clients = poll("clients", onRequest, showClients, failIn("clients", "costliest", "connections"));
 
 onChoice(byId("slow-order"), (id) => {
   order = id;

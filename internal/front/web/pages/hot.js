@@ -2,7 +2,7 @@
 
 import { get } from "./api.js";
 import { byId, code, fill, html, note, onChoice, problem, table } from "./dom.js";
-import { bytes, rounded, typeName } from "./format.js";
+import { bytes, duration, rounded, typeName } from "./format.js";
 import { showIndexes } from "./indexes.js";
 import { state } from "./stream.js";
 import { keyButton, showValue } from "./value.js";
@@ -24,9 +24,10 @@ function show({ hot, largest: c, indexes }) {
   showIndexes(indexes);
   shown = hot;
   fill(byId("hot"), hot.length === 0 ? note("No key that you may read is used often.") :
-    table(["Key", "#Reads", "#Writes", "#Copies"], hot.map((key) => [
+    table(["Key", "#Reads", "#Writes", "#Bytes", "#Work", "#Copies"], hot.map((key) => [
       html("span", {}, keyButton(withDatabase(key)), key.db > 0 && html("div", { class: "quiet" }, `database ${key.db}`)),
-      rounded(key.reads), rounded(key.writes), key.copies > 0 ? String(key.copies) : "–"])));
+      rounded(key.reads), rounded(key.writes), key.load.bytes_per_second > 0 ? bytes(key.load.bytes_per_second) : "–",
+      key.load.work_us_per_second > 0 ? duration(key.load.work_us_per_second / 1000) : "–", key.copies > 0 ? String(key.copies) : "–"])));
   fill(byId("largest"), ...(c ? [`The largest collection is the ${typeName(c.type)} `, code(c.key), ` in database ${c.database}, with ${bytes(c.bytes)}.`] :
     ["A measurement reads the size of every key with the prefix."]));
 }

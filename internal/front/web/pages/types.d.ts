@@ -39,7 +39,7 @@ interface Lookup {
   leader: { id: string } | null; replicas: { id: string }[]; path: { id: string; addr: string; rtt_us: number }[];
 }
 interface Named { name: string; id: string | null }
-interface HotKey extends Named { db: number; reads: number; writes: number; copies: number }
+interface HotKey extends Named { db: number; reads: number; writes: number; copies: number; load: Load }
 interface NotableKeys { hot: HotKey[]; largest: { key: string; database: number; type: string; bytes: number } | null; indexes: Index[] }
 interface Key extends Named { type: string; bytes: number | null; ttl_ms: number | null; slot: number }
 interface KeyPage { keys: Key[]; cursor: string }
@@ -58,15 +58,16 @@ interface NodeFigures {
 interface Calls { name: string; calls: number; rejected: number; failed: number; us: number }
 interface Figures { time_ms: number; nodes: NodeFigures[]; commands: Calls[]; missing_nodes: MissingNode[] }
 interface SlowCommand {
-  node: string; time_ms: number; took_us: number; args: string[]; hidden: boolean; pipelined: number; user: string; addr: string; name: string;
+  node: string; time_ms: number; took_us: number; work_us: number; args: string[]; hidden: boolean; pipelined: number; user: string; addr: string; name: string;
 }
-interface Slowlog { commands: SlowCommand[]; total: number; missing_nodes: MissingNode[] }
-interface ClientGroup { host: string; user: string; name: string; library: string; connections: number; blocked: number; commands: number }
+interface Slowlog { commands: SlowCommand[]; culprits: SlowCommand[]; total: number; missing_nodes: MissingNode[] }
+interface Load { commands_per_second: number; bytes_per_second: number; work_us_per_second: number }
+interface ClientGroup { host: string; user: string; name: string; library: string; connections: number; blocked: number; commands: number; load: Load }
 interface Connection {
   node: string; addr: string; user: string; name: string; database: number; age_s: number; idle_s: number; blocked: boolean;
   last_command: string; commands: number; bytes_in: number; bytes_out: number;
 }
-interface Clients { total: number; groups: ClientGroup[]; connections: Connection[]; missing_nodes: MissingNode[] }
+interface Clients { total: number; groups: ClientGroup[]; costliest: ClientGroup[]; connections: Connection[]; missing_nodes: MissingNode[] }
 interface PrefixUsage { database: number; prefix: string; is_key: boolean; keys: number; bytes: number; measured: number; children: PrefixUsage[] }
 interface Usage { databases: PrefixUsage[]; share: number; missing_tablets: { tablet: number; why: string }[]; missing_nodes: MissingNode[] }
 

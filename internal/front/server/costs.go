@@ -1,0 +1,160 @@
+package server
+
+import (
+	"context"
+	"math"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/front/latency"
+	"github.com/quorddb/quord/internal/redis/eval"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/worklog"
+	"github.com/quorddb/quord/internal/serving/hot"
+)
+
+// timing says how a command counts in the latency. A batch has the highest timing of its commands.
+type timing uint8
+
+const (
+	untimed timing = iota
+	timedRead
+	timedWrite
+)
+
+// timingOf returns the timing of a command. Only those on data count, and not the work of an operator.
+func timingOf(spec *eval.Spec) timing {
+	switch {
+	case spec.Flags&eval.Admin != 0, spec.Where != eval.Tablet && (spec.Where != eval.Cluster || strings.HasPrefix(spec.Name, "quord.")):
+		return untimed
+	case spec.IsWrite():
+		return timedWrite
+	case spec.Where == eval.Tablet || spec.Flags&eval.ReadOnly != 0:
+		return timedRead
+	}
+	return untimed
+}
+
+// noteLatency counts a batch in the latency of the status.
+func (s *Server) noteLatency(t timing, took time.Duration) {
+	if t != untimed {
+		s.latency.Add(latency.Kind(t-timedRead), took, s.params.Load().objective)
+	}
+}
+
+// maxAsked bounds askedCommands.
+const maxAsked = 256
+
+// askedCommands holds the commands that a session has sent through its host since its last replies, such as the parts of KEYS. Any
+// goroutine may add to it.
+type askedCommands struct {
+	any atomic.Bool
+
+	mu     sync.Mutex
+	hashes []worklog.Hash
+}
+
+func (a *askedCommands) add(r *request.Request) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for i := 0; i < len(r.Commands) && len(a.hashes) < maxAsked; i++ {
+		a.hashes = append(a.hashes, worklog.HashOf(r.Commands[i].Args))
+	}
+	a.any.Store(true)
+}
+
+// take returns the work of the commands, and forgets them.
+func (a *askedCommands) take(entries worklog.Entries) (work int64) {
+	if !a.any.Load() {
+		return 0
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, hash := range a.hashes {
+		work += entries.Work(hash)
+	}
+	a.hashes = a.hashes[:0]
+	a.any.Store(false)
+	return work
+}
+
+// findWork sets the work of the calls that the batch has executed, and returns the sum. Work is an estimate, so neither exceeds took.
+func (c *session) findWork(b *batch, took time.Duration) (sum time.Duration) {
+	b.worked = c.srv.cfg.Work.AppendSince(b.worked[:0], b.workBefore)
+	asked := c.asked.take(b.worked)
+	if len(b.worked) == 0 {
+		return 0
+	}
+	for i := range b.calls {
+		k, work := &b.calls[i], asked // a command that uses the host has waited for all before it, so it is the first
+		if k.kind == plannedCall {
+			b.plan.EachSent(k.planned, func(cmd *request.Command) { work += b.worked.Find(cmd, nil) })
+		}
+		k.work, asked = min(time.Duration(work), took), 0
+		sum = min(sum+k.work, took)
+	}
+	c.work.Add(int64(sum))
+	return sum
+}
+
+// countCost counts a call that the sampler of costs has picked for the hot keys.
+func (c *session) countCost(k *call, bytes int) {
+	var uses []hot.Use
+	switch {
+	case k.rejected:
+	case k.queue == nil:
+		uses = []hot.Use{{Database: k.database, Spec: k.entry.spec, Args: k.args}}
+	default:
+		eachQueued(&origin{database: k.database}, k.queue, func(i int, o *origin) {
+			uses = append(uses, hot.Use{Database: o.database, Spec: k.queue[i].entry.spec, Args: k.queue[i].args})
+		})
+	}
+	c.srv.hot.CountCost(&c.costs, int64(bytes), int64(k.work), uses...)
+}
+
+// totals are the counts of a session at an age.
+type totals struct {
+	age                   time.Duration
+	commands, bytes, work int64
+}
+
+func (c *session) totals(now time.Time) totals {
+	return totals{now.Sub(c.since), c.commands.Load(), c.in.Load() + c.out.Load(), c.work.Load()}
+}
+
+// load returns the rates of a session since the last period but one began. c.mu is held.
+func (c *session) load(now time.Time) admin.Load {
+	t, before := c.totals(now), c.periods[0]
+	seconds := max(t.age-before.age, time.Second).Seconds()
+	rate := func(n int64) int64 { return int64(math.Round(float64(n) / seconds)) }
+	return admin.Load{
+		CommandsPerSecond: rate(t.commands - before.commands), BytesPerSecond: rate(t.bytes - before.bytes),
+		WorkMicrosPerSecond: rate((t.work - before.work) / 1000),
+	}
+}
+
+// Measure begins the periods of the latency and of the clients' loads, until ctx ends. Without it, these cover all time.
+func (s *Server) Measure(ctx context.Context) {
+	ticker := time.NewTicker(latency.Period)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+			s.beginPeriod(s.cfg.Now())
+		}
+	}
+}
+
+func (s *Server) beginPeriod(now time.Time) {
+	s.latency.Tick()
+	for _, c := range s.all() {
+		c.mu.Lock()
+		c.periods = [2]totals{c.periods[1], c.totals(now)}
+		c.mu.Unlock()
+	}
+}
