@@ -44,6 +44,41 @@ func (a *app) tlsFlags(cmd *cobra.Command, t *target) {
 		}
 		return nil
 	}
+	a.certificateFlags(cmd, t)
+}
+
+// certificateFlags adds --client-cert and --client-key to a subcommand that has --tls.
+func (a *app) certificateFlags(cmd *cobra.Command, t *target) {
+	var cert, key string
+	cmd.Flags().StringVar(&cert, "client-cert", "", "connect with TLS, and show the certificate in this `file` (default QUORD_CLIENT_CERT)")
+	cmd.Flags().StringVar(&key, "client-key", "", "the `file` with the key of --client-cert (default: the same file; QUORD_CLIENT_KEY beside QUORD_CLIENT_CERT)")
+	checkTLS := cmd.PreRunE
+	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {
+		if err := checkTLS(cmd, args); err != nil {
+			return err
+		}
+		enabled, _ := cmd.Flags().GetBool("tls") // the flag exists
+		plain, inURL := !enabled && cmd.Flags().Changed("tls"), t.url.TLS != nil && t.url.TLS.GetClientCertificate != nil
+		switch given := cert != "" || key != ""; {
+		case given && plain:
+			return usagef("--tls=false: want neither --client-cert nor --client-key")
+		case given && inURL:
+			return usagef("--addr and --client-cert both name a certificate: want one")
+		case plain || inURL:
+			return nil
+		case cert == "": // the variable's key belongs to its certificate
+			cert, key = a.variable("QUORD_CLIENT_CERT"), cmp.Or(key, a.variable("QUORD_CLIENT_KEY"))
+		}
+		if cert == "" && key != "" {
+			return usagef("--client-key %s: want --client-cert too", key)
+		}
+		if cert != "" {
+			if err := t.url.UseCertificate(cert, key); err != nil {
+				return usagef("--client-cert %s: %w", cert, err)
+			}
+		}
+		return nil
+	}
 }
 
 // connect connects to any node as the flags say, without logging in.

@@ -86,7 +86,7 @@ type verbsPage struct {
 
 // connects reports whether f is one of the usual flags of a connection.
 func (p *verbsPage) connects(f *pflag.Flag) bool {
-	return slices.Contains([]string{"addr", "cacert", "password", "tls", "user"}, f.Name) && f.Usage == p.usual.Lookup(f.Name).Usage
+	return slices.Contains([]string{"addr", "cacert", "client-cert", "client-key", "password", "tls", "user"}, f.Name) && f.Usage == p.usual.Lookup(f.Name).Usage
 }
 
 // common reports whether f is --json or --yes with its usual meaning.

@@ -30,7 +30,7 @@ type tlsHost struct {
 	unsaved chan registry.Authorities
 }
 
-// newTLSHost returns an error if the operator's certificate cannot be used.
+// newTLSHost returns an error if the operator's certificate or authorities cannot be used.
 func newTLSHost(cfg *config.Serve, l listeners, log *slog.Logger) (*tlsHost, error) {
 	hostName, _ := os.Hostname() // "" is left out
 	keeper, err := authority.NewKeeper(authority.Config{
@@ -39,7 +39,15 @@ func newTLSHost(cfg *config.Serve, l listeners, log *slog.Logger) (*tlsHost, err
 	if err != nil {
 		return nil, err
 	}
-	gate := secure.NewGate(secure.Config{Certificate: keeper.Certificate, Required: cfg.RequireTLS, Log: log})
+	clients := secure.Clients{Optional: cfg.TLSClientOptional, User: cfg.TLSClientUser}
+	if cfg.TLSClientCA != "" {
+		trusted, err := authority.NewClients(cfg.TLSClientCA, wall, log)
+		if err != nil {
+			return nil, err
+		}
+		clients.Authorities = trusted.Pool
+	}
+	gate := secure.NewGate(secure.Config{Certificate: keeper.Certificate, Required: cfg.RequireTLS, Clients: clients, Log: log})
 	return &tlsHost{keeper: keeper, gate: gate, lacks: make(chan struct{}, 1), unsaved: make(chan registry.Authorities, 1)}, nil
 }
 

@@ -175,7 +175,8 @@ func (c *Client) Explain(ctx context.Context, err error) error {
 	case errors.As(err, &certificate) && !c.Foreign:
 		return fmt.Errorf("the certificate of %s is not accepted: %w%s", c.Addr, certificate.Err, nodeCertificateAdvice(certificate.Err))
 	case errors.As(err, &op) && op.Op == "remote error" && !c.Foreign:
-		return fmt.Errorf("%s refuses the connection: %w; its log says why. A cluster has no certificates of its own before `quord set format 2`", c.Addr, op.Err)
+		return fmt.Errorf("%s refuses the connection: %w; its log says why. A cluster has no certificates of its own before `quord set format 2`. "+
+			"A node with --tls-client-ca needs --client-cert from one of these authorities", c.Addr, op.Err)
 	case errors.As(err, &certificate):
 		return fmt.Errorf("the certificate of %s is not accepted: %w; for a private CA, add ?cacert=FILE to the URL", c.Addr, certificate.Err)
 	case errors.As(err, &op) && op.Op == "remote error":

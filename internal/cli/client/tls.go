@@ -88,3 +88,11 @@ func LacksAuthority(err error) bool {
 	_, unknown := errors.AsType[x509.UnknownAuthorityError](err)
 	return unknown || errors.Is(err, errRequiresTLS)
 }
+
+// UseCertificate makes the login use TLS with a client certificate. keyFile may be "" if certFile has the key too.
+func (l *Login) UseCertificate(certFile, keyFile string) (err error) {
+	if err = l.UseTLS(""); err == nil {
+		l.TLS.GetClientCertificate, err = ownCertificate(certFile, cmp.Or(keyFile, certFile))
+	}
+	return err
+}

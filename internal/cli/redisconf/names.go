@@ -18,7 +18,7 @@ var aliases = map[string]string{
 }
 
 const wantTLS = "the ordinary port serves TLS too. QUORD_TLS_CERT and QUORD_TLS_KEY name your certificate, and QUORD_REQUIRE_TLS=true " +
-	"refuses plain text from other machines. Clients log in with passwords, not with certificates"
+	"refuses plain text from other machines. QUORD_TLS_CLIENT_CA requires client certificates"
 
 // searchModule matches the search module of Redis or Valkey, with those arguments that only tune it. Others, such as DEFAULT_DIALECT, change
 // the meaning of queries.

@@ -252,7 +252,7 @@ func (l *loader) complete(environ []string) (err error) {
 // enter rewrites the paths for a process that changes to the directory, as Redis always does.
 func (l *loader) enter(dir string) (err error) {
 	l.WorkDir, l.Node.Dir, l.Node.UnixSocket = dir, dir, l.socket
-	paths := []*string{&l.LogFile, &l.PIDFile, &l.Node.TLSCert, &l.Node.TLSKey}
+	paths := []*string{&l.LogFile, &l.PIDFile, &l.Node.TLSCert, &l.Node.TLSKey, &l.Node.TLSClientCA}
 	if l.Node.Audit != "-" {
 		paths = append(paths, &l.Node.Audit)
 	}

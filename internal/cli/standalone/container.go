@@ -73,7 +73,7 @@ type serverFiles struct {
 func filesOfNode(cfg config.Serve) serverFiles {
 	return serverFiles{
 		trees: []string{cfg.BackupTo}, written: []string{cfg.UnixSocket, cfg.Audit},
-		read: append([]string{cfg.TLSCert, cfg.TLSKey, cfg.TokenFile}, cfg.BackupRecipients...),
+		read: append([]string{cfg.TLSCert, cfg.TLSKey, cfg.TLSClientCA, cfg.TokenFile}, cfg.BackupRecipients...),
 	}
 }
 

@@ -31,15 +31,17 @@ type gateConn struct {
 	gate *secure.Gate
 
 	begun     sync.Once
-	stream    net.Conn // Conn, or TLS on it
-	encrypted bool
+	stream    net.Conn     // Conn, or TLS on it
+	encrypted *secure.Conn // stream, or nil
 	err       error
 }
 
 func (c *gateConn) begin() {
 	c.stream = c.Conn
-	if c.encrypted, c.err = secure.Begins(c.Conn); c.encrypted {
-		c.stream, c.err = c.gate.Handshake(context.Background(), c.Conn)
+	begins := false
+	if begins, c.err = secure.Begins(c.Conn); begins {
+		c.encrypted, c.err = c.gate.HandshakeWithAny(context.Background(), c.Conn)
+		c.stream = c.encrypted
 	}
 	if c.err != nil {
 		_ = c.Close() // net/http would answer in plain text
@@ -76,7 +78,12 @@ type Client struct {
 	Encrypted bool
 	// NeedsTLS is set if --require-tls refuses passwords and data on this connection.
 	NeedsTLS bool
+	// NeedsCertificate is the same for --tls-client-ca.
+	NeedsCertificate bool
 }
+
+// CertificateRefusal is the answer to a client with NeedsCertificate.
+const CertificateRefusal = "this node requires https with a client certificate (--tls-client-ca)"
 
 // ClientOf returns the client of a request. It is zero if the server has no Config.Gate.
 func ClientOf(r *http.Request) Client {
@@ -84,7 +91,8 @@ func ClientOf(r *http.Request) Client {
 	if !ok {
 		return Client{}
 	}
-	return Client{Addr: c.RemoteAddr(), Encrypted: c.encrypted, NeedsTLS: !c.encrypted && c.gate.Refuses(c.RemoteAddr())}
+	from, plain := c.RemoteAddr(), c.encrypted == nil
+	return Client{Addr: from, Encrypted: !plain, NeedsTLS: plain && c.gate.Refuses(from), NeedsCertificate: c.gate.LacksCertificate(from, c.encrypted)}
 }
 
 // withLogin lets a request pass only if Config.Login accepts the user and the password of its basic authentication.
@@ -94,6 +102,10 @@ func withLogin(cfg Config, next http.Handler) http.Handler {
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		client := ClientOf(r)
+		if client.NeedsCertificate {
+			answer(w, http.StatusForbidden, CertificateRefusal)
+			return
+		}
 		if client.NeedsTLS {
 			answer(w, http.StatusForbidden, "this node requires TLS for passwords (--require-tls): use https at the same port")
 			return

@@ -3,10 +3,12 @@ package httpd
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"log/slog"
 	"net"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -30,6 +32,21 @@ func (l farListener) Accept() (net.Conn, error) {
 func (farConn) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(192, 0, 2, 1), Port: 1234} }
 
 func TestProbesStayOpenAndMetricsWantALogin(t *testing.T) {
+	checkPages(t, secure.Clients{}, map[string]int{
+		"http://host/servingz": 200, "https://host/readyz": 200, "https://host/metrics": 401, "https://u:wrong@host/metrics": 401,
+		"http://u:p@host/metrics": 403, "https://u:p@host/metrics": 200,
+	})
+}
+
+// A password does not replace a required certificate, and health checks need none.
+func TestOnlyProbesNeedNoClientCertificate(t *testing.T) {
+	checkPages(t, secure.Clients{Authorities: x509.NewCertPool}, map[string]int{
+		"http://host/servingz": 200, "https://host/readyz": 200, "http://u:p@host/metrics": 403, "https://u:p@host/metrics": 403,
+	})
+}
+
+// checkPages compares the status codes of some URLs for a client without a certificate on another machine.
+func checkPages(t *testing.T, clients secure.Clients, want map[string]int) {
 	ca, err := authority.New("test", time.Now())
 	if err != nil {
 		t.Fatal(err)
@@ -40,29 +57,19 @@ func TestProbesStayOpenAndMetricsWantALogin(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := Open(farListener{l}, Config{
-		Gate:  secure.NewGate(secure.Config{Certificate: func(context.Context) (*tls.Certificate, error) { return cert, nil }, Required: true, Log: slog.Default()}),
+		Gate:  secure.NewGate(secure.Config{Certificate: func(context.Context) (*tls.Certificate, error) { return cert, nil }, Required: true, Clients: clients, Log: slog.Default()}),
 		Login: func(_ context.Context, user, password string, _ net.Addr) bool { return user == "u" && password == "p" },
 	})
 	defer s.Close(t.Context())
 	client := http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
 	defer client.CloseIdleConnections()
-	for _, c := range []struct {
-		scheme, path string
-		want         int
-	}{
-		{"http://", "/servingz", 200},
-		{"https://", "/readyz", 200},
-		{"https://", "/metrics", 401},
-		{"https://u:wrong@", "/metrics", 401},
-		{"http://u:p@", "/metrics", 403},
-		{"https://u:p@", "/metrics", 200},
-	} {
-		r, err := client.Get(c.scheme + l.Addr().String() + c.path)
+	for url, code := range want {
+		r, err := client.Get(strings.Replace(url, "host", l.Addr().String(), 1))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if r.Body.Close(); r.StatusCode != c.want {
-			t.Errorf("%s%s: %s, want %d", c.scheme, c.path, r.Status, c.want)
+		if r.Body.Close(); r.StatusCode != code {
+			t.Errorf("%s: %s, want %d", url, r.Status, code)
 		}
 	}
 }

@@ -23,6 +23,9 @@ type Conn struct {
 	net.Conn // the *tls.Conn, of which Conn exposes no further methods
 	under    *transport
 
+	certified bool // the client has a verified certificate
+	users     []string
+
 	next    [1]byte // the first byte that the latest Read had no room for
 	hasNext atomic.Bool
 	drained bool // the latest Read has left package tls without text, and without an error

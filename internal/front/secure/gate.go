@@ -29,7 +29,7 @@ const (
 
 // refusal is the reply to a plain client if TLS is required.
 const refusal = "-DENIED this node requires TLS for clients on other machines (--require-tls). Connect to the same port with TLS, " +
-	"as in `redis-cli --tls --cacert FILE`; `quord ca` on a node prints that file\r\n"
+	"as in `redis-cli --tls --cacert FILE`; `quord ca` on a node prints that file"
 
 // ErrPlain is returned for a plain client that was refused.
 var ErrPlain = errors.New("TLS is required")
@@ -40,6 +40,7 @@ type Config struct {
 	Certificate func(context.Context) (*tls.Certificate, error)
 	// Required refuses plain clients that are not on loopback.
 	Required bool
+	Clients  Clients
 	// Timeout is the time for a handshake; default 10 s.
 	Timeout time.Duration
 	Log     *slog.Logger
@@ -60,6 +61,7 @@ func NewGate(cfg Config) *Gate {
 	if cfg.Timeout == 0 {
 		cfg.Timeout = defaultTimeout
 	}
+	cfg.Required = cfg.Required || cfg.Clients.required()
 	return &Gate{cfg: cfg, tls: &tls.Config{
 		MinVersion:                  tls.VersionTLS12,
 		GetCertificate:              func(h *tls.ClientHelloInfo) (*tls.Certificate, error) { return cfg.Certificate(h.Context()) },
@@ -91,10 +93,20 @@ func Begins(conn net.Conn) (handshake bool, err error) {
 
 // Handshake makes a connection a TLS connection. It gives up after Config.Timeout, or when ctx ends. It sets no deadline.
 func (g *Gate) Handshake(ctx context.Context, conn net.Conn) (*Conn, error) {
+	return g.handshake(ctx, conn, g.cfg.Clients.required())
+}
+
+// HandshakeWithAny is like Handshake, but accepts a client without a certificate, such as a health check. The caller asks LacksCertificate
+// before it serves anything else.
+func (g *Gate) HandshakeWithAny(ctx context.Context, conn net.Conn) (*Conn, error) {
+	return g.handshake(ctx, conn, false)
+}
+
+func (g *Gate) handshake(ctx context.Context, conn net.Conn, insists bool) (*Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, g.cfg.Timeout)
 	defer cancel()
 	under := &transport{Conn: conn, raw: socket.Raw(conn)}
-	server := tls.Server(under, g.tls)
+	server := tls.Server(under, g.cfg.Clients.configure(g.tls, insists))
 	if err := server.HandshakeContext(ctx); err != nil {
 		g.failures.Add(1)
 		now := time.Now()
@@ -105,7 +117,9 @@ func (g *Gate) Handshake(ctx context.Context, conn net.Conn) (*Conn, error) {
 	}
 	g.handshakes.Add(1)
 	under.established = true
-	return &Conn{Conn: server, under: under}, nil
+	encrypted := &Conn{Conn: server, under: under}
+	g.cfg.Clients.identify(encrypted, server.ConnectionState())
+	return encrypted, nil
 }
 
 // Refuses reports whether a client at an address must use TLS.
@@ -126,7 +140,11 @@ func (g *Gate) AdmitPlain(conn net.Conn) (leave func(), err error) {
 		g.refused.Add(1)
 		// Errors mean that the client is gone.
 		_ = conn.SetDeadline(time.Now().Add(lingerFor))
-		_, _ = io.WriteString(conn, refusal)
+		text := refusal
+		if g.cfg.Clients.required() {
+			text += ". It also requires a client certificate (--tls-client-ca)"
+		}
+		_, _ = io.WriteString(conn, text+"\r\n")
 		_, _ = io.CopyN(io.Discard, conn, lingerBytes)
 		return nil, ErrPlain
 	}

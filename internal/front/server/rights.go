@@ -60,6 +60,19 @@ func (r *rights) login(name, password, command []byte) bool {
 	return true
 }
 
+// loginByCertificate gives a new session the first enabled user among the names in its client's certificate, and reports whether there is one.
+func (r *rights) loginByCertificate(names []string) bool {
+	for _, name := range names {
+		if a := r.c.srv.users.Find(name); a != nil && a.Now().Enabled && !r.rescued {
+			r.account.Store(a)
+			r.c.trail.login([]byte("certificate"))
+			r.c.quit = r.c.quit || a.Now().Deleted // AdoptUsers may have missed the session
+			return true
+		}
+	}
+	return false
+}
+
 func (r *rights) name() string        { return r.account.Load().Name }
 func (r *rights) now() *users.Version { return r.account.Load().Now() }
 

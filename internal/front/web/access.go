@@ -22,6 +22,8 @@ func (c *Console) admit(r *http.Request) error {
 	switch {
 	case isForeign(r):
 		return &failure{http.StatusForbidden, "only the console's own pages may use this route"}
+	case httpd.ClientOf(r).NeedsCertificate:
+		return &failure{http.StatusForbidden, httpd.CertificateRefusal}
 	case httpd.ClientOf(r).NeedsTLS:
 		return &failure{http.StatusForbidden, "this node requires TLS (--require-tls): use https at the same port"}
 	case c.cfg.Server() == nil:

@@ -129,6 +129,7 @@ func load(fs *pflag.FlagSet, environ []string, read func(string) ([]byte, error)
 				token = value
 				return "", nil
 			case key == fileKey || injected(name, value) || name == "QUORD_USER" || name == "QUORD_CACERT" || name == "QUORD_NODE" ||
+				name == "QUORD_CLIENT_CERT" || name == "QUORD_CLIENT_KEY" ||
 				slices.Contains(standaloneNames, name): // all but the first two are for the other verbs
 				return "", nil
 			case find(key) == nil || envName(key) != name:

@@ -249,10 +249,12 @@ func TestEverySettingEverywhere(t *testing.T) {
 		"log-format": "json", "log-level": "debug", "token-file": "/t",
 		"sentinel-addr": "127.0.0.1:5", "sentinel-name": "a,b", "failover-addr": "127.0.0.1:6",
 		"require-tls": "true", "tls-name": "a,b", "tls-cert": "c", "tls-key": "k", "metrics-auth": "true",
+		"tls-client-ca": "a", "tls-client-optional": "true", "tls-client-user": "CN",
 		"maxmemory": "1gb", "maxmemory-policy": "allkeys-lru", "unixsocket": "/s", "unixsocketperm": "770",
 		"backup-to": "/b", "backup-keep": "7", "backup-recipient": "age1a,age1b",
 	}
 	needs := map[string][]string{"audit-writes": {"QUORD_AUDIT=-"}, "failover-addr": {"QUORD_SENTINEL_ADDR=127.0.0.1:5"}, "tls-cert": {"QUORD_TLS_KEY=k"}, "tls-key": {"QUORD_TLS_CERT=c"}}
+	needs["tls-client-optional"], needs["tls-client-user"] = []string{"QUORD_TLS_CLIENT_CA=a"}, []string{"QUORD_TLS_CLIENT_CA=a"}
 	needs["backup-keep"], needs["backup-recipient"] = []string{"QUORD_BACKUP_TO=/b"}, []string{"QUORD_BACKUP_TO=/b"}
 	for _, s := range settings {
 		value, ok := sample[s.key]

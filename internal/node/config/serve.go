@@ -104,6 +104,10 @@ type Serve struct {
 	// TLSCert and TLSKey name the operator's certificate and its key. If they are "", the node makes a certificate, also for TLSNames.
 	TLSCert, TLSKey string
 	TLSNames        []string
+	// TLSClientCA names the authorities of clients; "" means that none is asked for a certificate. Unless TLSClientOptional is set, it
+	// implies RequireTLS. TLSClientUser is the part of a certificate that names a user: "CN", "URI", or "" for none.
+	TLSClientCA, TLSClientUser string
+	TLSClientOptional          bool
 	// MetricsAuth lets only users who may run INFO read /metrics.
 	MetricsAuth bool
 	// Audit is the file of the audit log; "-" means standard output, "" none. It has the writes of the users in AuditWrites.

@@ -218,6 +218,19 @@ var settings = []setting{
 		set: func(s *Serve, v string) error { s.TLSKey = v; return nil },
 	},
 	{
+		key: "tls-client-ca", kind: "FILE", unset: "none",
+		usage: "require TLS with a client certificate from these authorities (PEM); it is read again when it changes",
+		set:   func(s *Serve, v string) error { s.TLSClientCA = v; return nil },
+	},
+	{
+		key: "tls-client-optional", kind: "bool", def: "false", usage: "with tls-client-ca, still accept clients without a certificate",
+		set: func(s *Serve, v string) error { return setBool(&s.TLSClientOptional, v) },
+	},
+	{
+		key: "tls-client-user", kind: "PART", def: "off", usage: "log a client in as the user whom this part of its certificate names: CN, URI or off",
+		set: setTLSClientUser,
+	},
+	{
 		key: "metrics-auth", kind: "bool", def: "false", usage: "/metrics wants the name and the password of a user who may run INFO",
 		set: func(s *Serve, v string) error { return setBool(&s.MetricsAuth, v) },
 	},

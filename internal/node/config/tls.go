@@ -1,6 +1,7 @@
 package config
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"regexp"
@@ -40,6 +41,18 @@ func setTLSNames(s *Serve, v string) error {
 	return nil
 }
 
+func setTLSClientUser(s *Serve, v string) error {
+	switch part := strings.ToUpper(v); part {
+	case "OFF":
+		s.TLSClientUser = ""
+	case "CN", "URI":
+		s.TLSClientUser = part
+	default:
+		return errors.New("want CN, URI or off")
+	}
+	return nil
+}
+
 // checkTLS reports the settings of TLS that contradict each other.
 func (s Serve) checkTLS(bad func(key, value, want string)) {
 	switch {
@@ -49,6 +62,13 @@ func (s Serve) checkTLS(bad func(key, value, want string)) {
 		bad("tls-key", s.TLSKey, "its certificate too: set tls-cert")
 	case s.TLSCert != "" && len(s.TLSNames) > 0:
 		bad("tls-name", joinList(s.TLSNames), "either this or tls-cert: the names are for the certificate that the cluster makes")
+	}
+	const wantAuthorities = "the authorities of the clients too: set tls-client-ca"
+	if s.TLSClientCA == "" && s.TLSClientUser != "" {
+		bad("tls-client-user", s.TLSClientUser, wantAuthorities)
+	}
+	if s.TLSClientCA == "" && s.TLSClientOptional {
+		bad("tls-client-optional", "true", wantAuthorities)
 	}
 }
 

@@ -13,6 +13,9 @@ func TestTLSSettings(t *testing.T) {
 		"--tls-name=db.example:6379":                         "without ports",
 		"--tls-name=bücher.example":                          "in ASCII",
 		"--tls-cert=c":                                       "set tls-key",
+		"--tls-client-user=cn":                               "set tls-client-ca",
+		"--tls-client-optional":                              "set tls-client-ca",
+		"--tls-client-ca=c --tls-client-user=name":           "want CN, URI or off",
 		"--tls-key=k":                                        "set tls-cert",
 		"--tls-cert=c --tls-key=k --tls-name=n":              "either this or tls-cert",
 	} {
