@@ -22,7 +22,8 @@ const (
 // slowlog holds the latest slow commands of this node's clients, for SLOWLOG. The time of a command begins when it was
 // read, and ends when its reply is ready; so it includes the time for which the log was written on a majority.
 //
-// One command with much work makes all others slow. So a full log drops the oldest entry that has only waited, if there is one.
+// One command with much work makes all others slow. So a full log drops the oldest entry that has only waited. Old culprits keep at most
+// three quarters of it, so that a slow disk still shows.
 type slowlog struct {
 	mu      sync.Mutex
 	entries []slowEntry // newest last
@@ -58,7 +59,7 @@ func (l *slowlog) cut(limit int) {
 		l.entries = nil
 	}
 	for len(l.entries) > limit {
-		oldest := max(slices.IndexFunc(l.entries, func(e slowEntry) bool { return !e.culprit }), 0)
+		oldest := max(slices.IndexFunc(l.entries[:limit*3/4+1], func(e slowEntry) bool { return !e.culprit }), 0)
 		copy(l.entries[1:], l.entries[:oldest]) // only culprits, which are few
 		l.entries[0], l.entries = slowEntry{}, l.entries[1:]
 	}
@@ -97,7 +98,7 @@ func (c *session) noteSlow(b *batch, took, work time.Duration) {
 	c.srv.slowlog.add(slowEntry{
 		at: c.srv.cfg.Now(), took: took, args: shownArgs(args, len(b.calls)-1), client: c.addr, name: name,
 		user: c.rights.name(), database: databaseOf(c, b.calls[i:]), pipelined: len(b.calls) - 1, omits: len(args) > slowArgs,
-		work: work, culprit: work >= p.slowerThan/2, // half, because work is an estimate
+		work: work, culprit: work > 0 && work >= p.slowerThan/2, // half, because work is an estimate
 	}, p.slowlogLen)
 }
 

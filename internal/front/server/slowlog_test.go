@@ -47,7 +47,7 @@ func TestCommandsThatWaitedLeaveTheCulpritsInTheLog(t *testing.T) {
 	for _, culprit := range []bool{true, true, true, false} {
 		l.add(slowEntry{culprit: culprit}, 4)
 	}
-	if want := []int64{50, 100, 101, 102}; !slices.Equal(ids(), want) {
+	if want := []int64{100, 101, 102, 103}; !slices.Equal(ids(), want) {
 		t.Errorf("full of culprits, the log has %v, want %v", ids(), want)
 	}
 }
