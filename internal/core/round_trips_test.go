@@ -1,6 +1,7 @@
 package core_test
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -88,4 +89,25 @@ func TestRoundTripsOfScriptsWithoutWrites(t *testing.T) {
 	call, get := []string{"FCALL", "f", "1", "a"}, []string{"GET", "a"}
 	send(n, -1, "$1 1 :2 $1 2 $1 2 :3 $1 3", get, call, []string{"EVALSHA", sha, "1", "a"}, get, call, get)
 	send(n, 2, ":4", call)
+}
+
+// Scripts wait for each other. As reads, they would take a round trip for each change of the tablet.
+func TestRoundTripsOfManyScriptsWithoutWrites(t *testing.T) {
+	cfg := over(39, 4, sim.Path{RoundTrip: countedTrip})
+	cfg.Quiet = true
+	w := farCluster(t, cfg, 3)
+	n := w.Follower(0)
+	const library = "#!lua name=l\nredis.register_function{function_name='f', flags={'no-writes'}, callback=function(keys) return tonumber(keys[1]) end}"
+	w.want("FUNCTION LOAD", w.coordinated(n, "_function", "load", library), bulk("l"))
+	var calls [][]string
+	var want []string
+	for i := range 100 {
+		calls, want = append(calls, []string{"FCALL", "f", "1", strconv.Itoa(i)}), append(want, ":"+strconv.Itoa(i))
+	}
+	for range 3 {
+		w.roundTrips(n, calls[0]) // the node learns the flag
+	}
+	if trips, got := w.roundTrips(n, calls...); trips > 10 || got != strings.Join(want, " ") {
+		t.Errorf("after %d round trips, the replies are %q", trips, got)
+	}
 }

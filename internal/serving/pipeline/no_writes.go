@@ -77,14 +77,20 @@ func (p *Plan) onlyReads(k *call) bool {
 	return false
 }
 
-// makeReads turns the scripts of a complete plan into reads, if it then has no writes.
+// makeReads turns the scripts of a complete plan into reads, if it then has no writes. Scripts that wait for each other on many tablets
+// stay writes, because the coordinator executes those in one request.
 func (p *Plan) makeReads() {
 	p.scripts = false
 	if !p.rules.NoWrites || p.begun {
 		return
 	}
+	waits := 0
 	for i := range p.calls {
-		if k := &p.calls[i]; k.whole().Spec.IsWrite() && !p.onlyReads(k) {
+		k := &p.calls[i]
+		if k.waited {
+			waits++
+		}
+		if waits > maxWaits || k.whole().Spec.IsWrite() && !p.onlyReads(k) {
 			return
 		}
 	}
