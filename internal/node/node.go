@@ -424,7 +424,7 @@ func (n *Node) serve(ctx context.Context, l listeners) error {
 		MaxInput: max(int64(n.cfg.Memory)/8, 2*int64(n.cfg.MaxValue)), MaxPipelines: max(int64(n.cfg.Memory)/64, 4<<20),
 		MaxReplies: max(int64(n.cfg.Memory)/8, 2*int64(n.cfg.MaxValue)), MaxSubscribed: int64(n.cfg.Memory) / 16, MaxCached: int64(n.cfg.Memory) / 16,
 		MaxSampled: int64(n.cfg.Memory) / 8, Standalone: n.standalone.front(), Searches: &n.searches, Marks: n.publisher,
-		Work: n.worker.core.Work(),
+		Work: n.worker.core.Work(), RequestTimeout: n.cfg.RequestTimeout,
 	}, &backend{node: n})
 	if err != nil {
 		return err

@@ -187,3 +187,101 @@ func TestAMoveWaitsForEnoughElements(t *testing.T) {
 		t.Errorf("the move ends after %v with %v, and the pop with %q", took, err, pop.Reply())
 	}
 }
+
+// A client of the Load gives up its pop in a long outage. That is no violation, and ends the command.
+func TestTheLoadLeavesAPopInAnOutage(t *testing.T) {
+	w := threeNodes(t, 1, 1)
+	l := w.newLoad(0, sec, 0, 0)
+	c := l.newClient(0)
+	c.at, _ = isolate(w, false)
+	c.askAll([]pendingOp{{k: &keyHistory{name: "{q}a", kind: listed}, o: op{verb: blpop}, waits: true}}, func() {})
+	w.Run(20 * sec)
+	if commands := len(c.at.proc.hosts); len(w.violations) > 0 || c.busy || commands > 0 || l.Uncertain != 1 {
+		t.Errorf("%d commands are left, %d are uncertain, and the violations are %v", commands, l.Uncertain, w.violations)
+	}
+}
+
+// partialOutage returns a node that reaches the coordinator and the list "up", which has a job. It reaches no leader of the key "down".
+func partialOutage(t *testing.T) (m *Machine, keys *strings.Replacer) {
+	w := threeNodes(t, 1, 8)
+	w.Add().Join(w.machines[0])
+	w.Add().Join(w.machines[0])
+	w.Run(5 * sec)
+	for w.Unsettled() != "" && w.now < 5*time.Minute {
+		w.Run(100 * ms)
+	}
+	keyIn := func(tablet uint32) string {
+		for i := 0; ; i++ {
+			if key := fmt.Sprint("q", i); DatabaseOf(key) == 0 && w.Leader(0).Core().Slots().TabletOf(0, []byte(key)) == tablet {
+				return key
+			}
+		}
+	}
+	m = w.Leader(0)
+	for tablet := range m.Core().Slots().Tablets() {
+		for _, a := range w.machines {
+			for _, b := range w.machines[:a.index] {
+				both := func(t uint32) bool { return a.Core().Replica(t) != nil && b.Core().Replica(t) != nil }
+				if a != m && b != m && both(tablet) && !both(0) {
+					keys = strings.NewReplacer("up", keyIn(0), "down", keyIn(tablet))
+					replyOf(w, m.Ask("RPUSH", keyIn(0), "job"))
+					w.Split(a, b)
+					w.Run(5 * sec)
+					return m, keys
+				}
+			}
+		}
+	}
+	t.Fatal("no tablet can fail alone")
+	return nil, nil
+}
+
+// The second key has a job, but the first one has priority and no leader. Many such workers must not fill the node with requests.
+func TestAPopRestsInAPartialOutage(t *testing.T) {
+	m, keys := partialOutage(t)
+	w, before, most := m.w, m.Core().Metrics().Pending, 0
+	for at := sec; at < 15*sec; at += 70 * ms {
+		w.after(at, func() { most = max(most, m.Core().Metrics().Pending-before) })
+	}
+	w.after(15*sec, w.Heal)
+	if took, err := takeWith(new(blocking.Taker), m, 0, keys.Replace("BRPOP down up 0")); err != nil || took < 15*sec || took > 19*sec || most > 10 {
+		t.Errorf("the pop ends after %v with %v, and had %d requests under way", took, err, most)
+	}
+}
+
+// A client of Redis Cluster gets its error after one request timeout, whichever tablet has no leader.
+func TestAClusterAwarePopFailsInAPartialOutage(t *testing.T) {
+	m, keys := partialOutage(t)
+	for _, line := range []string{"BRPOP {up}empty down 0", "BRPOP down up 0", "BLMOVE up down LEFT LEFT 0", "XREAD BLOCK 0 STREAMS down $"} {
+		args := strings.Fields(keys.Replace(line))
+		pop := m.call(new(Call), args, func(client *fanout.Client) ([]byte, error) {
+			client.Shard = func() []slot.Range { return nil }
+			return new(blocking.Taker).Take(client, plainSession{}, toBytes(args), 0)
+		})
+		if !m.w.Until(time.Minute, pop.Over) {
+			t.Fatalf("%s has no end", line)
+		}
+		m.w.Run(ms)
+		if got := pop.Reply(); !strings.Contains(got, "CLUSTERDOWN") || pop.Took < 4*sec || pop.Took > 6*sec {
+			t.Errorf("%s ends after %v with %q", line, pop.Took, got)
+		}
+	}
+}
+
+// Short outages do not add up to the request timeout.
+func TestAClusterAwarePopOutlastsShortOutages(t *testing.T) {
+	w := threeNodes(t, 1, 1)
+	m, args := w.Follower(0), strings.Fields("BRPOP q 0")
+	for at := sec; at < 30*sec; at += 7 * sec {
+		w.after(at, func() { w.Split(m) })
+		w.after(at+3*sec, w.Heal)
+	}
+	w.after(36*sec, func() { m.Ask("RPUSH", "q", "job") })
+	got := replyOf(w, m.call(new(Call), args, func(client *fanout.Client) ([]byte, error) {
+		client.Database, client.Shard = DatabaseOf("q"), func() []slot.Range { return nil }
+		return new(blocking.Taker).Take(client, plainSession{}, toBytes(args), 0)
+	}))
+	if !strings.HasSuffix(got, bulk("job")) {
+		t.Errorf("the pop ends with %q", got)
+	}
+}

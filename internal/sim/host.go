@@ -53,7 +53,7 @@ func (m *Machine) execute(command func(c *fanout.Client), then func(ended bool))
 			}
 		}()
 		h.yield = yield
-		command(&fanout.Client{Host: h, Patience: m.w.cfg.RequestTimeout})
+		command(&fanout.Client{Host: h, Patience: m.w.cfg.RequestTimeout, RequestTimeout: m.w.cfg.RequestTimeout})
 	})
 	h.p.hosts = append(h.p.hosts, h)
 	h.p.post(h.resume)
@@ -63,7 +63,7 @@ func (m *Machine) execute(command func(c *fanout.Client), then func(ended bool))
 // call is like execute for a command with a reply, which it passes to c. A nil reply means that the command was not executed.
 func (m *Machine) call(c *Call, args []string, command func(c *fanout.Client) ([]byte, error)) *Call {
 	c.p, c.name, c.Begun, c.req = m.proc, [][]string{args}, m.w.now, &request.Request{}
-	m.execute(func(client *fanout.Client) {
+	c.host = m.execute(func(client *fanout.Client) {
 		reply, err := command(client)
 		if err != nil && !errors.As(err, &c.req.Failure) {
 			reply = resp.AppendError(nil, err.Error())

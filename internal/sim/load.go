@@ -379,13 +379,25 @@ func (c *client) askAll(run []pendingOp, then func()) {
 	} else {
 		c.at.send(call, commands)
 	}
-	l.w.after(limit, func() {
-		if !over {
-			if p := call.p; p.m.proc == p && !p.paused && l.w.now-p.woke >= limit {
-				l.w.violateKey(run[0].k.name, "a request has no end after %v: %s at n%d", limit, commands, run[0].o.at)
-			}
-			end(nil)
+	overdue := func(after time.Duration) {
+		if p := call.p; p.m.proc == p && !p.paused && l.w.now-p.woke >= after {
+			l.w.violateKey(run[0].k.name, "a request has no end after %v: %s at n%d", l.w.now-run[0].o.call, commands, run[0].o.at)
 		}
+	}
+	l.w.after(limit, func() {
+		switch {
+		case over:
+		case run[0].waits: // it outlasts an outage, but not its client, whose socket times out now
+			call.host.disconnect()
+			l.w.after(l.w.replyTimeout(), func() {
+				if !call.host.over {
+					overdue(l.w.replyTimeout())
+				}
+			})
+		default:
+			overdue(limit)
+		}
+		end(nil)
 	})
 }
 

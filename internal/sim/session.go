@@ -13,6 +13,7 @@ import (
 // Call is a client's request of one or several commands, sent to one process.
 type Call struct {
 	p      *Process
+	host   *host // of a command on many tablets
 	req    *request.Request
 	name   [][]string
 	ends   int

@@ -54,7 +54,6 @@ func (c *session) block(b *batch, spec *eval.Spec, args [][]byte, timeout time.D
 	case !errors.Is(err, blocking.ErrTimeout):
 		b.inline = c.appendError(b.inline, err)
 		k.muted = k.muted || c.gaveUp
-		b.failed = b.failed || errors.As(err, new(*request.Failure)) // the request refers to the input buffer
 	case c.proto == 3:
 		b.inline = resp.AppendNull(b.inline)
 	default:
@@ -106,6 +105,9 @@ func (s *waitingSession) BeforeAttempt(r *request.Request) {
 
 // AfterAttempt implements blocking.Session.
 func (s *waitingSession) AfterAttempt(r *request.Request) {
+	if r.Failure != nil {
+		s.batch.failed = true // the request refers to the input buffer, also if a later attempt succeeds
+	}
 	s.c.caching.noteRequest(r)
 	if r.Named {
 		s.c.srv.readers.noteOwn(s.c.caching, r.Origin)

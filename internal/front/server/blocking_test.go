@@ -193,3 +193,17 @@ func TestASlowNodeReportsTheWrongType(t *testing.T) {
 	c.do("SET", "q", "text")
 	c.wantPrefix("(error) WRONGTYPE", "BLPOP", "q", "0.1")
 }
+
+// A leader's queue may still hold the commands of an attempt that has timed out, although the command goes on and succeeds.
+func TestAFailedAttemptKeepsTheInputBuffer(t *testing.T) {
+	s := &waitingSession{c: new(session), batch: new(batch)}
+	for i, step := range []struct {
+		failure *request.Failure
+		kept    bool
+	}{{nil, false}, {&request.Failure{Outcome: request.NotLeader}, true}, {nil, true}} {
+		s.AfterAttempt(&request.Request{Failure: step.failure})
+		if s.batch.failed != step.kept {
+			t.Errorf("after attempt %d, the buffer is kept: %t", i, s.batch.failed)
+		}
+	}
+}

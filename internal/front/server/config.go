@@ -91,6 +91,8 @@ type Config struct {
 	// AdminTimeout bounds QUORD commands that ask other nodes, and the time that FLUSHALL continues after a tablet has
 	// failed; default 10 s.
 	AdminTimeout time.Duration
+	// RequestTimeout is that of the node: how long BLPOP of a cluster-aware client waits for a leader; default 4 s.
+	RequestTimeout time.Duration
 	// IdleTimeout closes a connection that has sent nothing for this time; 0 means never, as in Redis.
 	IdleTimeout time.Duration
 
@@ -115,7 +117,7 @@ func (c Config) Validate() error {
 		"MaxPushed": int64(c.MaxPushed), "MaxInput": c.MaxInput, "MaxPipelines": c.MaxPipelines, "MaxReplies": c.MaxReplies, "MaxSubscribed": c.MaxSubscribed, "MaxCached": c.MaxCached,
 		"MaxCopies": c.MaxCopies, "CommandTimeout": int64(c.CommandTimeout),
 		"WriteTimeout": int64(c.WriteTimeout), "PartingTimeout": int64(c.CloseTimeout), "AuthTimeout": int64(c.AuthTimeout),
-		"AdminTimeout": int64(c.AdminTimeout), "IdleTimeout": int64(c.IdleTimeout),
+		"AdminTimeout": int64(c.AdminTimeout), "IdleTimeout": int64(c.IdleTimeout), "RequestTimeout": int64(c.RequestTimeout),
 	} {
 		if n < 0 {
 			return fmt.Errorf("server: %s is %d, it must not be negative", name, n)
@@ -173,6 +175,7 @@ func (c Config) withDefaults() Config {
 	}
 	dur(&c.AuthTimeout, 10*time.Second)
 	dur(&c.AdminTimeout, 10*time.Second)
+	dur(&c.RequestTimeout, 4*time.Second)
 	if c.Now == nil {
 		c.Now = time.Now
 	}

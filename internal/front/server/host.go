@@ -39,6 +39,7 @@ func (c *session) besideLoop() *fanout.Client {
 func (c *session) clientOf(h *host) *fanout.Client {
 	client := &fanout.Client{
 		Host: h, Database: uint8(c.database.Load()), RESP3: c.proto == 3, Attempt: c.pipeline.Attempt, Patience: c.srv.cfg.AdminTimeout,
+		RequestTimeout: c.srv.cfg.RequestTimeout,
 	}
 	if c.clusterAware {
 		client.Shard = func() []slot.Range {

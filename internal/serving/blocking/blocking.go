@@ -35,8 +35,10 @@ const (
 	// would otherwise get nothing though there is data.
 	firstAnswer = time.Second
 	// searchFor is how long a question looks for a leader before the command learns that there is none. It is less than firstAnswer.
-	// After its timeout, a command asks the next leader to wait as long.
+	// The command asks the next leader to wait as long, and so learns soon that there is one again.
 	searchFor = 500 * time.Millisecond
+	// rest is the pause after an attempt that has found no leader. The leader of another key may tell of data at once.
+	rest = 200 * time.Millisecond
 	// soon is the time within which a command has hardly waited. The next one of the client probably will not, either, so it is
 	// tried at once. The way to a far leader comes on top; it is about half the time of an attempt.
 	soon = 2 * time.Millisecond
@@ -49,6 +51,12 @@ var ErrTimeout = errors.New("blocking: the timeout has passed")
 
 // errNoLeader is the result of an attempt that was not executed, and has to wait for a leader.
 var errNoLeader = errors.New("blocking: no leader has answered")
+
+// errOutage is the answer to a cluster-aware client whose command has found no leader for the request timeout.
+var errOutage = &request.Failure{
+	Outcome: request.NoMajority,
+	Message: "a tablet that the command needs has had no leader for --request-timeout; nothing was applied. `quord status` names the nodes to start",
+}
 
 // Session is the connection of a command that waits.
 type Session interface {
@@ -87,6 +95,10 @@ type take struct {
 	since, until time.Duration
 	asked        questions
 	visit        visit
+	// askAt is the end of the rest after an attempt.
+	askAt time.Duration
+	// failAt is when a cluster-aware client learns of the current outage, or 0.
+	failAt time.Duration
 }
 
 // Take executes a command that waits for data, and returns its reply. It waits at most for timeout; 0 means forever.
@@ -112,9 +124,10 @@ func (w *Taker) Take(c *fanout.Client, s Session, args [][]byte, timeout time.Du
 		reply, direct, err := t.takeData(tryFirst)
 		reply, err = t.withAdded(reply, err)
 		t.asked.leave()
+		t.asked.missed = errors.Is(err, errNoLeader)
 		switch {
-		case errors.Is(err, errNoLeader):
-			t.asked.missed = true
+		case t.asked.missed:
+			t.askAt = c.Now() + rest
 		case err != nil:
 			return nil, err
 		case !eval.IsNothing(reply):
@@ -135,22 +148,15 @@ func (t *take) lastIDs() ([]byte, error) {
 		if !errors.Is(err, errNoLeader) {
 			return reply, err
 		}
-		if err := t.reportOutage(); err != nil {
-			return nil, err
-		}
 	}
 }
 
-// reportOutage returns nil at once, unless the client is cluster-aware. Then it waits for the leader of the command's first key like
-// any read, and returns the failure of that.
-func (t *take) reportOutage() error {
-	if t.Shard == nil {
-		return nil
+// givesUp notes that a question or an attempt has found no leader, and reports whether the command ends with errOutage.
+func (t *take) givesUp() bool {
+	if t.failAt == 0 {
+		t.failAt = t.Now() + t.RequestTimeout
 	}
-	_, err := fanout.Reply(fanout.AimOne(t.Host, func(slots *slot.Map) *request.Request {
-		return t.request(slots, t.Command([][]byte{[]byte("EXISTS"), t.cmd.Spec.Keys(t.cmd.Args)[0]}))
-	}))
-	return err
+	return t.Shard != nil && t.Now() >= t.failAt
 }
 
 // withAdded replaces the result of an XREAD if a leader has told of an entry that has gone since.
@@ -213,6 +219,8 @@ func (t *take) attempt(cmd request.Command, yields bool) ([]byte, error) {
 		return reply, err
 	case t.Gone():
 		return nil, fanout.ErrGone
+	case t.givesUp():
+		return nil, errOutage
 	}
 	return nil, errNoLeader
 }
@@ -247,16 +255,16 @@ func (t *take) awaitData() error {
 		if searching && left <= 0 {
 			wake = now + lookAgain
 		}
+		if !searching && !try { // an attempt may need further tablets
+			t.failAt = 0
+		}
 		switch {
 		case try:
 			return nil
-		case asked.leaderless() && t.Shard != nil:
-			asked.leave()
-			if err := t.reportOutage(); err != nil {
-				return err
-			}
-			asked.missed = true
-			continue
+		case asked.leaderless() && t.givesUp():
+			return errOutage
+		case now < t.askAt:
+			wake = t.askAt
 		case pipeline.Moving(t.Slots(), &t.cmd):
 			asked.leave()
 			if restUntil == 0 {
@@ -274,7 +282,7 @@ func (t *take) awaitData() error {
 				waited, asked.before = 0, true
 			}
 			if searching {
-				left = max(left, searchFor)
+				left = searchFor
 			}
 			if !asked.ask(t.Command(t.cmd.Spec.Blocking.Condition(t.cmd.Args, max(left, 0)+time.Millisecond, waited))) {
 				return nil // the command itself reports the error

@@ -149,7 +149,7 @@ func (q *question) send(args [][]byte) {
 	cmd := q.Commands[0]
 	cmd.Args = args
 	next := &request.Request{Tablet: q.Tablet, TabletEnd: q.TabletEnd, Layout: q.Layout, Commands: []request.Command{cmd}}
-	next.Owner = unheard{}
+	next.Owner, next.GiveUp = unheard{}, searchFor // a new leader knows nothing of the question
 	q.host.Submit([]*request.Request{next})
 }
 

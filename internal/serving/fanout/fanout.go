@@ -75,6 +75,8 @@ type Client struct {
 	Shard func() []slot.Range
 	// Patience is how long ChangeEach goes on with further tablets after one has failed.
 	Patience time.Duration
+	// RequestTimeout is that of the node.
+	RequestTimeout time.Duration
 }
 
 // Command returns a command on the client's database.
