@@ -39,10 +39,9 @@ var chosen = []struct {
 		xack xackdel xdel xdelex xnack xsetid xcfgset xidmprecord
 		xgroup|create xgroup|createconsumer xgroup|delconsumer xgroup|destroy xgroup|setid
 		json.set json.merge json.del json.forget json.clear json.toggle json.strappend
-		json.arrappend json.arrinsert json.arrtrim bf.add bf.madd bf.insert bf.reserve`},
-	{form{after: (*call).asSent}, `cf.reserve cf.add cf.addnx cf.insert cf.insertnx cf.del
-		cms.initbydim cms.initbyprob cms.incrby topk.reserve topk.add topk.incrby`},
-	{form{after: (*call).chunkLoaded}, `bf.loadchunk cf.loadchunk cms.loadchunk topk.loadchunk`},
+		json.arrappend json.arrinsert json.arrtrim bf.add bf.madd bf.insert bf.reserve bf.loadchunk`},
+	{form{after: (*call).asSent}, `cf.reserve cf.add cf.addnx cf.insert cf.insertnx cf.del cf.loadchunk
+		cms.initbydim cms.initbyprob cms.incrby cms.loadchunk topk.reserve topk.add topk.incrby topk.loadchunk`},
 	{form{after: (*call).expiry}, `expire pexpire expireat pexpireat persist getex`},
 	{form{after: (*call).renamed}, `rename renamenx`},
 	{form{before: (*call).beforePart, after: (*call).partStored}, `quord.store`},

@@ -102,15 +102,6 @@ func (v withRoom) Memory() eval.Memory {
 // maxRestoredFilter is the size of the largest sketch that is recorded as a payload, which has all its zeros.
 const maxRestoredFilter = 1 << 20
 
-// chunkLoaded records LOADCHUNK. Redis has no command for a new header, so that is recorded as the whole sketch.
-func (c *call) chunkLoaded() {
-	if bytes.Equal(c.args[2], number(sketch.NewHeaderCursor)) {
-		c.newValues()
-		return
-	}
-	c.asSent()
-}
-
 // largeFilter records the stored bytes of a sketch.
 func (c *call) largeFilter(v eval.View, k *sketch.Kind, key []byte, r *record.Record) {
 	for cursor, data := range sparse.Chunks(v, k, key, r) {

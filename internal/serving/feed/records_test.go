@@ -112,7 +112,7 @@ func hasRecords(t *testing.T, store kv.Reader) (found bool) {
 // rare holds writes that the generator lacks, or seldom makes succeed.
 var rare = []string{
 	"sadd popped a b c", "spop popped 2", "xadd moved 1-1 f v", "xsetid moved 9-9",
-	"cms.initbydim counts 9 2", "cms.loadchunk counts 3 ab",
+	"cms.initbydim counts 16 2", "cms.loadchunk counts 3 ab",
 	"cms.loadchunk counts -1 QC\x10\x00\x00\x00\x00\x00\x00\x00\x02\x00\x00\x00\x00\x00\x00\x00\x05\x00\x00\x00\x00\x00\x00\x00", // a new header
 	"_clearall", "quord.put a 1", "quord.del a", "set a 1", "delifeq a 1", "set a 1", "_swap 0 1", "_clear", "flushall", "set a 1", "swapdb 0 2", "flushdb",
 	"xadd s idmp p m * f v", "xadd s idmp p m * f v", "xadd s 99999999999999-1 f v", "xidmprecord s p n 99999999999999-1", "xcfgset s idmp-maxsize 5",

@@ -5,6 +5,9 @@ import (
 	"testing"
 
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/sketch"
+	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/sim/mirror"
 )
 
@@ -23,5 +26,19 @@ func TestLargeSketchesAreRecordedInChunks(t *testing.T) {
 		if d := s.difference(replayed); d != "" || s.State.History().Size() > 1<<16 || !strings.Contains(got[3], ".LOADCHUNK ") {
 			t.Errorf("%s is recorded as %.40q. %s", lines[2], got, d)
 		}
+	}
+}
+
+// Each round of a copy replaces the header of a sketch. The history of the target gets only that, whatever the size of the sketch.
+func TestANewHeaderIsRecordedAsSent(t *testing.T) {
+	s, replayed := newSource(t, slot.All), mirror.New(slot.All)
+	s.do("cms.initbydim c 90000000 3")
+	s.do("cms.incrby c a 1 b 2")
+	s.replay(replayed)
+	header := (&sketch.CountMinShape{Width: 90000000, Depth: 3, Count: 7}).AppendHeader(nil)
+	s.apply(statemachine.Write, request.NewCommand([]byte("cms.loadchunk"), []byte("c"), []byte("-1"), header))
+	got := s.replay(replayed)
+	if d := s.difference(replayed); d != "" || len(got) != 1 || !strings.HasPrefix(got[0], "CMS.LOADCHUNK c -1 ") {
+		t.Errorf("a new header is recorded as %.40q. %s", got, d)
 	}
 }
