@@ -13,8 +13,8 @@ import (
 )
 
 // mergeFilter reads a sketch from both servers at the same time, and writes only the bytes that differ. One transaction writes those of a
-// chunk, so To always has the items that both sketches have. It returns false if To does not take the header; then the sketch has to be
-// written as a whole.
+// chunk, so To keeps its items while the filter of From only gets more. It returns false if To does not take the header, or if a sketch
+// cannot be read to its end. Then the sketch has to be written as a whole, and To lacks items meanwhile.
 func (d *Differ) mergeFilter(ctx context.Context, k *Key) (bool, error) {
 	from, to, stop := d.cursors(ctx, k) // To is read only after its header is replaced, so that its chunks have the same borders
 	defer stop()
@@ -25,8 +25,12 @@ func (d *Differ) mergeFilter(ctx context.Context, k *Key) (bool, error) {
 		return false, err
 	}
 	err := errors.Join(from.advance(), to.advance(), to.advance())
-	for err == nil && (from.words != nil || to.words != nil) {
+	for err == nil {
 		switch next, other := from.chunkEnd(), to.chunkEnd(); {
+		case from.cutShort || to.cutShort: // the missing chunks are not zeros
+			return false, nil
+		case from.words == nil && to.words == nil:
+			return true, nil
 		case next < other:
 			err = errors.Join(d.mergeChunk(ctx, k, next, "", from.words[2]), from.advance())
 		case next > other:
@@ -35,7 +39,7 @@ func (d *Differ) mergeFilter(ctx context.Context, k *Key) (bool, error) {
 			err = errors.Join(d.mergeChunk(ctx, k, next, to.words[2], from.words[2]), from.advance(), to.advance())
 		}
 	}
-	return err == nil, err
+	return false, err
 }
 
 // chunkEnd returns the offset at which the present chunk of a sketch ends. Behind the last chunk, it returns the largest number.
@@ -47,8 +51,8 @@ func (c *cursor) chunkEnd() int {
 	return n - bloom.HeaderCursor
 }
 
-// mergeHeader gives the sketch of To a header, and reports whether it has that one now. Redis, a cluster before format 7, and a larger
-// sketch refuse another header.
+// mergeHeader gives the sketch of To a header, and reports whether it has that one now. Redis and a cluster before format 7 refuse
+// another header, and later ones take only one that keeps the old layers.
 func (d *Differ) mergeHeader(ctx context.Context, k *Key, header string) (bool, error) {
 	to := streamReader{ask: d.To.ask, key: *k}
 	old, err := to.chunk(ctx, 0)

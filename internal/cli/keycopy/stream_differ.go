@@ -90,11 +90,17 @@ func sameWords(a, b []string) bool {
 // cursor goes through the commands that build a stream.
 type cursor struct {
 	words []string // the present command; nil at the end
-	next  func() ([]string, error, bool)
+	// cutShort is set if the commands have ended early, because the key was deleted or replaced, or cannot be read.
+	cutShort bool
+	next     func() ([]string, error, bool)
 }
 
 func (c *cursor) advance() (err error) {
 	c.words, err, _ = c.next() // words is nil at the end
+	if errors.Is(err, errGone) {
+		c.cutShort = true
+		return nil
+	}
 	return err
 }
 
@@ -235,13 +241,15 @@ func (s *streamReader) hasSettings(ctx context.Context) (bool, error) {
 }
 
 // build yields the commands that build the stream or the filter with the name and the type of a key, or an error. It leaves the messages of
-// producers out, as buildOf does.
+// producers out, as buildOf does. The error is errGone if a filter is not read to its end.
 func (r *Reader) build(ctx context.Context, of *Key) iter.Seq2[[]string, error] {
 	return func(yield func([]string, error) bool) {
 		all, err := r.describe(ctx, []string{of.Name})
-		if err == nil && len(all) == 1 && all[0].key.Type == of.Type {
+		changed, refused := len(all) != 1 || all[0].key.Type != of.Type, false
+		if err == nil && !changed {
 			all[0].plain = true
-			_, err = r.readBuild(ctx, &all[0], func(k *Key) error {
+			changed, err = r.readBuild(ctx, &all[0], func(k *Key) error {
+				refused = k.Refused != nil
 				for _, words := range k.Build {
 					if !yield(words, nil) {
 						return ErrSkip
@@ -249,6 +257,9 @@ func (r *Reader) build(ctx context.Context, of *Key) iter.Seq2[[]string, error] 
 				}
 				return nil
 			})
+		}
+		if err == nil && (changed || refused) {
+			err = errGone
 		}
 		if err != nil {
 			yield(nil, err)

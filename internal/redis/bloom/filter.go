@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/quorddb/quord/internal/redis/lua/elementary"
 )
@@ -76,6 +77,13 @@ func (f *Filter) Grows() bool { return f.options&fixed == 0 }
 
 // Last returns the layer that takes new items.
 func (f *Filter) Last() *Layer { return &f.Layers[len(f.Layers)-1] }
+
+// Extends reports whether the first layers give each item the same bits as the layers of an old filter.
+func (f *Filter) Extends(old *Filter) bool {
+	return slices.EqualFunc(f.Layers[:min(len(f.Layers), len(old.Layers))], old.Layers, func(a, b Layer) bool {
+		return a.Bytes == b.Bytes && a.Hashes == b.Hashes && a.power == b.power
+	})
+}
 
 // Grow adds a layer.
 func (f *Filter) Grow() error {

@@ -28,6 +28,25 @@ type Shape interface {
 	AppendHeader(dst []byte) []byte
 }
 
+// Extends reports whether a shape begins with the layers of an old one of its kind, so that each old byte keeps its meaning.
+func Extends(shape, old Shape) bool {
+	switch s := shape.(type) {
+	case *bloom.Filter:
+		o, ok := old.(*bloom.Filter)
+		return ok && s.Extends(o)
+	case *CuckooShape:
+		o, ok := old.(*CuckooShape)
+		return ok && s.Buckets == o.Buckets && s.BucketSize == o.BucketSize && s.Expansion == o.Expansion && s.Layers >= o.Layers
+	case *CountMinShape:
+		o, ok := old.(*CountMinShape)
+		return ok && s.Width == o.Width && s.Depth == o.Depth
+	case *TopKShape:
+		o, ok := old.(*TopKShape)
+		return ok && s.K == o.K && s.Width == o.Width && s.Depth == o.Depth && s.Room >= o.Room
+	}
+	return false
+}
+
 // Kind is a row in the table of sketches.
 type Kind struct {
 	// Noun is the name for people, and Prefix begins the names of the commands.

@@ -50,7 +50,7 @@ var differences = map[string]string{
 	"bf.reserve":        "The sizes and the bits are those of Redis 8, so filters move between the two. Its defaults cannot be configured.",
 	"bf.insert":         "Options cannot be abbreviated.",
 	"bf.scandump":       "A chunk has up to 1 MiB.",
-	"bf.loadchunk":      "With the cursor -1, it replaces the header of a filter that is no larger, and keeps the bytes. So do the other sketches.",
+	"bf.loadchunk":      "With the cursor -1, it replaces the header by one that begins with the same layers, and keeps the bytes. So do the other sketches.",
 	"cf.reserve":        "The filter is [not that of Redis](sketches.md#differences-from-redis). Its defaults cannot be configured.",
 	"cf.del":            "The filter never shrinks.",
 	"cf.loadchunk":      "It takes only the chunks of Quord.",

@@ -78,7 +78,7 @@ func (k kind) loadChunk(v eval.View, key []byte, cursor int64, chunk []byte) (pr
 	}
 	if cursor == sketch.NewHeaderCursor && v.Format().Has(format.NewHeaders) {
 		shape, err := k.ParseHeader(chunk)
-		if err != nil || shape.Bytes() < s.Shape.Bytes() {
+		if err != nil || !sketch.Extends(shape, s.Shape) {
 			return errData
 		}
 		s.Shape, s.Changed = shape, true
