@@ -47,11 +47,12 @@ func rename(v eval.View, from, to []byte) (problem string) {
 
 // Clocks is a View in which each key has the time of its own tablet.
 type Clocks interface {
-	// KeepExpired makes those fields of a hash expired that have expired by the time of another key.
+	// KeepExpired makes those fields of a hash expired that have expired by the time of another key. The other fields keep that time
+	// until the transaction ends.
 	KeepExpired(key []byte, by int64)
 }
 
-// keepExpired is called when a key of a database has got the record of a key of the selected one. Its tablet may have an earlier time.
+// keepExpired is called when a key of a database has got the record of a key of the selected one. Its tablet may have another time.
 func keepExpired(v eval.View, r *record.Record, from []byte, database uint8, to []byte) {
 	if c, ok := v.(Clocks); ok && r.PartsExpireAt != 0 && v.Format().Has(format.SettledExpiries) {
 		by := v.FieldTime(from)

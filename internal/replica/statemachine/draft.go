@@ -324,6 +324,8 @@ type draftView struct {
 	guesses, guessedAt int
 	// twice is set if the latest key was live before the batch in the place in which it is not used.
 	twice bool
+	// carried has the field times that hashes have brought along to other keys.
+	carried map[txn.Key]int64
 }
 
 var errGuessing = errors.New("statemachine: a command goes on for too long after a guess")
@@ -426,6 +428,9 @@ func (v *draftView) arrive(key []byte, r record.Record, now int64) {
 // others. No field expires earlier than in its tablet, and none that has expired there before the batch comes back.
 func (v *draftView) FieldTime(key []byte) int64 {
 	k, now := v.use(key)
+	if at, ok := v.carried[txn.Key{Database: k.Database, Name: k.Name}]; ok {
+		return at
+	}
 	before, _ := v.draft.cfg.Source.Record(k, false)
 	if now <= v.now || before != nil && before.PartsExpireAt != 0 && before.PartsExpireAt <= now {
 		return now
@@ -433,14 +438,35 @@ func (v *draftView) FieldTime(key []byte) int64 {
 	return v.Now()
 }
 
+// FieldTTLBase implements hash.Clocks. The tablet has counted the TTLs of an unchanged hash from its own time, which may be ahead.
+func (v *draftView) FieldTTLBase(key []byte) int64 {
+	if r, found := v.Get(key); found && r.Version == draftVersion {
+		return v.FieldTime(key)
+	}
+	_, now := v.use(key)
+	return now
+}
+
 // KeepExpired implements command.Clocks.
 func (v *draftView) KeepExpired(key []byte, by int64) {
-	if r, found := v.Get(key); !found || r.PartsExpireAt == 0 || r.PartsExpireAt > by {
-		return
+	if r, found := v.Get(key); found && r.PartsExpireAt != 0 && r.PartsExpireAt <= by {
+		h, _ := collection.OpenHash(v, key)
+		h.Backdate(by)
+		h.Save()
 	}
-	h, _ := collection.OpenHash(v, key)
-	h.Backdate(by)
-	h.Save()
+	if v.carried == nil {
+		v.carried = map[txn.Key]int64{}
+	}
+	v.carried[txn.Key{Database: uint8(v.db), Name: string(key)}] = by
+}
+
+// Savepoint implements eval.View. An undo may give a key its former hash, whose expired fields must not come back.
+func (v *draftView) Savepoint() (undo func()) {
+	inner := v.writeView.Savepoint()
+	return func() {
+		inner()
+		v.carried = nil
+	}
 }
 
 // Holds implements eval.View.

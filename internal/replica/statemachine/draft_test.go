@@ -39,6 +39,7 @@ func (s timedSource) record(name string) *record.Record {
 
 func (s timedSource) Use(k txn.Key) int64 { return s.keys[k.Name].tabletTime }
 func (timedSource) Guesses() int          { return 0 }
+func (timedSource) UseAll()               {}
 
 func (s timedSource) TimeOf(at uint16) int64 {
 	for name, k := range s.keys {
@@ -91,28 +92,48 @@ func TestAKeyExpiresByTheTimeOfItsTablet(t *testing.T) {
 
 // An expiry that a transaction sets does not end within it, whichever tablet is ahead, and whether or not the key has expired parts.
 func TestTimeStandsStillInATransaction(t *testing.T) {
-	const increment = "; HINCRBY hash n 1; HPTTL hash FIELDS 1 n"
+	const set, increment = "HSETEX hash PX 3 FIELDS 1 n 10; ", "; HINCRBY hash n 1; HPTTL hash FIELDS 1 n"
 	for lines, want := range map[string]string{
 		"HSETEX hash PX 3 FIELDS 1 n 10" + increment:                             ":1 :11 *1 :3",
 		"HSET hash n 10; HPEXPIRE hash 3 FIELDS 1 n" + increment:                 ":1 *1 :1 :11 *1 :3",
 		"HSET hash n 10; HGETEX hash PX 3 FIELDS 1 n" + increment:                ":1 *1 $2 10 :11 *1 :3",
 		"DEL hash; HSETEX hash PX 3 FIELDS 1 n 10" + increment:                   ":1 :1 :11 *1 :3",
-		"HSETEX hash PX 3 FIELDS 1 n 10; RENAME hash key; HGET key n":            ":1 +OK $2 10",
+		set + "RENAME hash key; HINCRBY key n 1; HPTTL key FIELDS 1 n":           ":1 +OK :11 *1 :3",
+		set + "COPY hash key REPLACE; HINCRBY key n 1; HPTTL key FIELDS 1 n":     ":1 :1 :11 *1 :3",
+		set + "RENAME hash key; RENAME key hash" + increment:                     ":1 +OK +OK :11 *1 :3",
+		set + "MOVE hash 1; SWAPDB 0 1" + increment:                              ":1 :1 +OK :11 *1 :3",
 		"HGET hash n; SET key 10 PX 3; INCR key; PTTL key":                       "_ +OK :11 :3",
 		"HSET hash n 10; PEXPIRE hash 3; HINCRBY hash n 1; PTTL hash; TYPE hash": ":1 :1 :11 :3 +hash",
 	} {
 		for _, tablet := range []timedKey{{1000, 2000}, {1009, 2000}, {1009, 1005}, {991, 2000}, {991, 995}, {991, 980}} {
-			source := timedSource{keys: map[string]timedKey{"hash": tablet, "key": {tablet.tabletTime, 0}}}
-			d := NewDraft(DraftConfig{Source: source, Store: emptyStore{}, Slots: slot.All, Format: format.Newest, MaxValue: 100})
-			var exec eval.Transaction
-			for line := range strings.SplitSeq(lines, "; ") {
-				exec.Commands = append(exec.Commands, words(strings.Fields(line)...))
+			for _, other := range []int64{991, 1000, 1009} {
+				source := emptyNewPlaces{timedSource{keys: map[string]timedKey{"hash": tablet, "key": {other, 0}}}}
+				if got := execAt(1000, source, lines); got != want {
+					t.Errorf("%s, in the tablet %+v, with key at %d: %q, want %q", lines, tablet, other, got, want)
+				}
 			}
-			c := request.NewCommand(exec.Encode(true)...)
-			reply, _ := d.Evaluate(&c, Circumstances{Time: 1000})
-			if got := strings.Join(strings.Fields(string(reply))[1:], " "); got != want {
-				t.Errorf("%s, in the tablet %+v: %q, want %q", lines, tablet, got, want)
-			}
+		}
+	}
+}
+
+// execAt returns the words of the replies to a transaction.
+func execAt(now int64, source Source, lines string) string {
+	d := NewDraft(DraftConfig{Source: source, Store: emptyStore{}, Slots: slot.All, Format: format.Newest, MaxValue: 100})
+	var exec eval.Transaction
+	for line := range strings.SplitSeq(lines, "; ") {
+		exec.Commands = append(exec.Commands, words(strings.Fields(line)...))
+	}
+	c := request.NewCommand(exec.Encode(true)...)
+	reply, _ := d.Evaluate(&c, Circumstances{Time: now})
+	return strings.Join(strings.Fields(string(reply))[1:], " ")
+}
+
+// A tablet has just given a field 100 seconds. A transaction sees no more, whichever tablet is ahead.
+func TestTheTTLOfAFieldDoesNotGrow(t *testing.T) {
+	for _, now := range []int64{991, 1000, 1009} {
+		source := timedSource{keys: map[string]timedKey{"hash": {now, now + 100_000}, "key": {1000, 0}}}
+		if got := execAt(1000, source, "GET key; HTTL hash FIELDS 1 f; HPTTL hash FIELDS 1 f"); got != "$1 1 *1 :100 *1 :100000" {
+			t.Errorf("in a tablet at %d: %q", now, got)
 		}
 	}
 }
