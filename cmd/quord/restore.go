@@ -91,7 +91,7 @@ func (a *app) restore() *cobra.Command {
 			"If a restore is interrupted, the same command continues it.\n\n" +
 			"--at and --follow need the changes that `quord backup --follow` writes.\n" + aboutTime + "\n\n" + aboutS3,
 		Example: "  quord restore /var/backups/quord\n  quord restore s3://backups/quord --identity key.txt --users --at latest\n" +
-			"  quord restore /var/backups/quord --at 14:02 --match user:7 --replace\n  quord restore s3://backups/quord --follow --addr redis:6379",
+			"  quord restore /var/backups/quord --at 14:02 --match user:7 --db 0 --replace\n  quord restore s3://backups/quord --follow --addr redis:6379",
 		Args: args(cobra.MaximumNArgs(1)),
 	}
 	r.to = a.targetFlags(cmd)
