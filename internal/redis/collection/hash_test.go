@@ -72,7 +72,9 @@ func TestFieldsExpire(t *testing.T) {
 				delete(model, name)
 			},
 			"pass": func(t *rapid.T) {
+				h.Save() // time stands still within a command
 				v.Time += int64(rapid.IntRange(1, 10).Draw(t, "time"))
+				h = openHash(t, v)
 				for name, f := range model {
 					if f.expiry != 0 && f.expiry <= v.Time {
 						delete(model, name)
