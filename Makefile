@@ -178,7 +178,7 @@ LONG_RACES := $(LONG_RACES)|TestLongReadsRunInTheBackground|TestPowerCutDuringRe
 LONG_RACES := $(LONG_RACES)|TestBothLookupsFindTheSame|TestUnreadableEndOfATable|TestTablesWithADamagedEnd
 LONG_RACES := $(LONG_RACES)|TestALowDiskFreesOverwrittenValues|TestALowDiskFreesATruncatedLog|TestDeletedCollectionsLeaveLittleGarbage
 # These read beside writes, so `make check` runs their short form with it.
-SHORT_RACES := TestStore|TestFetchesLeaveNoOldValue
+SHORT_RACES := TestStore|TestFetchesLeaveNoOldValue|TestResidentsAgreeWithAModel
 LONG_RACES := $(LONG_RACES)|$(SHORT_RACES)
 
 race-calm:
