@@ -17,6 +17,7 @@ import (
 func leads(ctx context.Context, t *testing.T, node *redis.Client, addr, key string) bool {
 	at, err := node.ClusterKeySlot(ctx, key).Result()
 	must(t, err)
+	//lint:ignore SA1019 clients still ask CLUSTER SLOTS
 	return slices.ContainsFunc(node.ClusterSlots(ctx).Val(), func(s redis.ClusterSlot) bool {
 		return s.Start <= int(at) && int(at) <= s.End && s.Nodes[0].Addr == addr
 	})
