@@ -25,7 +25,6 @@ var groups = []group{
 	{"slow", "", slowSystems, writeSlow},
 	{"jobs", "", jobSystems, writeJobs},
 	{"syncs", "", syncSystems, writeSyncs},
-	{"cores", "", coreSystems, writeCores},
 	{"release", "", releaseSystems, writeRelease},
 	{"disk", "", diskSystems, writeDisk},
 	{"tablets", "", tabletSystems, writeTablets},

@@ -66,7 +66,7 @@ func main() {
 	flag.IntVar(&o.kills, "kills", 3, "number of kills in the group failover")
 	flag.BoolVar(&o.collections, "collections", false, "the same as -groups collections")
 	flag.BoolVar(&o.doc, "doc", false, "put the figures, without their goals, into the pages of doc too, and the pictures into doc/figures")
-	flag.StringVar(&o.groups, "groups", "valkey,replicas,slow,jobs,syncs,cores,disk,tablets,sharded,growth,across,failover,distance,changes,archive,copies,tls,peers,users,history", "the groups to measure, with commas; there are also collections, hash and release")
+	flag.StringVar(&o.groups, "groups", "valkey,replicas,slow,jobs,syncs,disk,tablets,sharded,growth,across,failover,distance,changes,archive,copies,tls,peers,users,history", "the groups to measure, with commas; there are also collections, hash and release")
 	flag.IntVar(&o.memory, "memory", 128, "MiB of cache in the group disk, which has four times as much data")
 	flag.IntVar(&o.copied, "copy", 3000, "MB of values that the group copies copies, and the group archive restores; its hash has a field for each 300 bytes of that")
 	flag.DurationVar(&o.idle, "idle", 15*time.Second, "longest wait for an idle machine before a measurement")

@@ -41,21 +41,20 @@ var layout = map[string]struct {
 	kind kind
 	may  string
 }{
-	"internal/base/codec":      {pure, ""},
-	"internal/base/role":       {pure, ""},
-	"internal/base/format":     {pure, ""},
-	"internal/base/duration":   {pure, ""},
-	"internal/base/ident":      {pure, ""},
-	"internal/base/slot":       {pure, "codec"},
-	"internal/base/prefetch":   {pure, ""},
-	"internal/base/admin":      {pure, "role"},
-	"internal/base/eventlog":   {pure, ""},
-	"internal/base/loop":       {shell, "slowmotion"},
-	"internal/base/slowmotion": {pure, ""},
-	"internal/base/costly":     {support, ""},
-	"internal/base/freeport":   {support, ""},
-	"internal/base/seed":       {support, ""},
-	"internal/base/short":      {support, ""},
+	"internal/base/codec":    {pure, ""},
+	"internal/base/role":     {pure, ""},
+	"internal/base/format":   {pure, ""},
+	"internal/base/duration": {pure, ""},
+	"internal/base/ident":    {pure, ""},
+	"internal/base/slot":     {pure, "codec"},
+	"internal/base/prefetch": {pure, ""},
+	"internal/base/admin":    {pure, "role"},
+	"internal/base/eventlog": {pure, ""},
+	"internal/base/loop":     {shell, ""},
+	"internal/base/costly":   {support, ""},
+	"internal/base/freeport": {support, ""},
+	"internal/base/seed":     {support, ""},
+	"internal/base/short":    {support, ""},
 
 	"internal/storage/kv":              {pure, "codec"},
 	"internal/storage/store/memstore":  {pure, "kv"},
@@ -144,7 +143,7 @@ var layout = map[string]struct {
 	"internal/replica/deletions":    {pure, "codec kv"},
 	"internal/replica/txn":          {pure, "codec command eval format record request resp role slot watch"},
 	"internal/replica/statemachine": {pure, "backlog codec collection command deletions eval eviction format growth hint history ident kv ledger longstring pages parts quota record recorder request resp role script slot txn watch worklog"},
-	"internal/replica/tablet":       {pure, "backlog codec eval eviction format hint ident kv links pages quota request role slot slowmotion statemachine tabletime txn"},
+	"internal/replica/tablet":       {pure, "backlog codec eval eviction format hint ident kv links pages quota request role slot statemachine tabletime txn"},
 	"internal/replica/recovery":     {pure, "ident kv membership registry request slot statemachine tablet"},
 	"internal/replica/backlog":      {pure, "codec history kv request resp slot txn"},
 	"internal/replica/survey":       {pure, "codec ident slot tablet"},
@@ -179,7 +178,7 @@ var layout = map[string]struct {
 	"internal/serving/limits":       {pure, "admin codec eviction format ident kv policy quota record request slot statemachine tablet"},
 	"internal/serving/mover":        {pure, "command eval fanout format pipeline registry request resp serving slot"},
 	"internal/serving/hot":          {pure, "admin collection command eval format record request resp script slot"},
-	"internal/serving/localread":    {pure, "eviction format kv request slot slowmotion statemachine tablet txn"},
+	"internal/serving/localread":    {pure, "eviction format kv request slot statemachine tablet txn"},
 	"internal/serving/indexing":     {pure, "command eval kv record request resp search/catalog search/document search/exchange search/ft search/scan search/schema search/shard serving slot statemachine tablet"},
 	"internal/serving/fanout":       {pure, "format pipeline request slot"},
 	"internal/serving/blocking":     {pure, "command eval fanout pipeline request resp slot types/stream"},
@@ -216,7 +215,7 @@ var layout = map[string]struct {
 	"internal/front/latency":   {pure, "admin"},
 	"internal/front/process":   {shell, ""},
 	"internal/front/topology":  {pure, "resp slot"},
-	"internal/front/server":    {shell, "acl admin allkeys audit auth blocking budget command cursors definitions eval eviction family fanout fencing format gather hot indexing input ledger loop operator pipeline policy process pubsub record report request resp role script search/catalog search/ft search/schema secure slot slowmotion socket topology tuning usage users watching latency worklog"},
+	"internal/front/server":    {shell, "acl admin allkeys audit auth blocking budget command cursors definitions eval eviction family fanout fencing format gather hot indexing input ledger loop operator pipeline policy process pubsub record report request resp role script search/catalog search/ft search/schema secure slot socket topology tuning usage users watching latency worklog"},
 	"internal/front/sentinel":  {shell, "command eval failover ident resp secure"},
 	"internal/front/httpd":     {shell, "secure"},
 	"internal/front/web":       {shell, "admin command httpd jsontext rdb report resp server sketch slot usage"},
@@ -227,7 +226,7 @@ var layout = map[string]struct {
 	"internal/node": {
 		shell,
 		`acl admin audit authority census command config core driver eval failover family format hints hot httpd ident indexing jointoken kv layouts ledger links loop membership mover
-		notices operator peer pipeline policy pubsub recovery registry request resp ring role search/ft secure sentinel server slot slowmotion statemachine store topology web
+		notices operator peer pipeline policy pubsub recovery registry request resp ring role search/ft secure sentinel server slot statemachine store topology web
 		wire disks placement latency`,
 	},
 

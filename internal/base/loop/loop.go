@@ -5,8 +5,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/quorddb/quord/internal/base/slowmotion"
 )
 
 // Kind is the place of a task in a round.
@@ -29,10 +27,10 @@ const (
 
 const (
 	// Patience is the interval at which the driver is checked. It is replaced if two checks find it in the same step of a task.
-	Patience = 2 * time.Millisecond * slowmotion.Stretch
+	Patience = 2 * time.Millisecond
 	// maxSteps and maxTime bound the steps of one kind in a round, so that no number of clients starves the peers or the worker.
 	maxSteps = 256
-	maxTime  = 5 * time.Millisecond * slowmotion.Stretch
+	maxTime  = 5 * time.Millisecond
 	// checkEvery is the number of steps after which a round checks the time, and looks for prompt clients if one has come within promptFor
 	// rounds. The replies to the writes of a whole sync would delay them for long.
 	checkEvery = 4
@@ -42,8 +40,6 @@ const (
 	longStep = 12 * time.Microsecond
 	// longWrite is the same for clients that need the worker. Their requests would have to come back from the other processor's cache.
 	longWrite = 40 * time.Microsecond
-	// assisted is false in slow motion, which compares one loop with several.
-	assisted = slowmotion.Stretch == 1
 	// hotFor is how long a busy loop keeps its thread while it waits. A longer wait is left to Go's poller, which is cheaper for an idle node.
 	hotFor = time.Millisecond
 	// After a wait of coldAfter, a loop counts as busy only after warmUp further ones. The few events around a tick are no load.
@@ -171,7 +167,7 @@ func (l *Loop) serve(kind Kind, steps int) bool {
 			if took > maxTime {
 				break
 			}
-			if assisted && kind <= Client && i == checkEvery && steps >= 2*checkEvery && took > (checkEvery-1)*kind.longStep() && l.takeSpare() {
+			if kind <= Client && i == checkEvery && steps >= 2*checkEvery && took > (checkEvery-1)*kind.longStep() && l.takeSpare() {
 				go l.assist(kind, steps-i)
 			}
 			if kind == Client && l.promptLeft > 0 {

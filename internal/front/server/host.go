@@ -7,7 +7,6 @@ import (
 
 	"github.com/quorddb/quord/internal/base/loop"
 	"github.com/quorddb/quord/internal/base/slot"
-	"github.com/quorddb/quord/internal/base/slowmotion"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/serving/fanout"
@@ -87,7 +86,7 @@ func (h *host) work() uint64 {
 func (h *host) tryRead(at time.Duration, r *request.Request) bool {
 	begun := time.Now()
 	ok := h.Backend.TryRead(at, r)
-	if time.Since(begun) > slowRead*slowmotion.Stretch {
+	if time.Since(begun) > slowRead {
 		h.task.Slow()
 	}
 	return ok

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/slot"
-	"github.com/quorddb/quord/internal/base/slowmotion"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -19,7 +18,6 @@ import (
 // plan.
 func (c *session) plan(b *batch, cmd resp.Command) {
 	b.calls = append(b.calls, call{args: cmd.Args, muted: c.mute(), origin: c.trail.origin(), database: uint8(c.database.Load()), size: uint32(cmd.Size)})
-	slowmotion.Spend(slowmotion.Parsing, 1)
 	b.bytes += cmd.Size
 	b.mark = len(b.inline)
 	c.decide(b, &b.calls[len(b.calls)-1], cmd)

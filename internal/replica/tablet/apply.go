@@ -7,7 +7,6 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"github.com/quorddb/quord/internal/base/format"
-	"github.com/quorddb/quord/internal/base/slowmotion"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
@@ -112,7 +111,6 @@ func (g *Group) applyNormal(l *lane, raw *pb.Entry, allowance *statemachine.Allo
 	g.applier.Notify, g.applier.Lookups = g.wantedEvents(raw.GetTerm()), g.cfg.Lookups
 	g.applier.Accesses, g.applier.Leads = g.cfg.Accesses.Accesses(), g.leading
 	g.applier.Term = raw.GetTerm()
-	slowmotion.Spend(slowmotion.Evaluation, len(e.Commands))
 	r, err := g.applier.ApplyWithin(allowance, raw.GetIndex(), &e, g.OnlyReplica())
 	if err != nil {
 		return fmt.Errorf("tablet %d: entry %d: %w", g.cfg.Tablet, raw.GetIndex(), err)

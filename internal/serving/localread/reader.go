@@ -16,7 +16,6 @@ import (
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
-	"github.com/quorddb/quord/internal/base/slowmotion"
 	"github.com/quorddb/quord/internal/redis/eviction"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
@@ -214,7 +213,6 @@ func (l *localRead) read(state kv.Reader, r *request.Request) (ok, disturbed boo
 		Seed: uint64(l.at) ^ l.count<<40, Applied: l.applied, Format: format.Number(g.format.Load()),
 	}
 	l.reading.Shared = l.reader.sharing(r.Tablet, l.generation)
-	slowmotion.Spend(slowmotion.LeaseRead, len(r.Commands))
 	replies, expired := l.machine.Read(&l.reading, r.Commands, r.Replies)
 	switch {
 	case l.reading.StaleVersion:
