@@ -12,6 +12,9 @@ var (
 	ReadingScripts       = define(seven, "A script or function with the flag `no-writes` takes no log entry, unless its pipeline has writes.")
 	SparseBitOps         = define(seven, "BITOP reads only the stored pieces of bitmaps, unless it is NOT. Their zeros count for none of its limits.")
 	NewHeaders           = define(seven, "With the cursor -1, LOADCHUNK replaces the header of a filter or sketch, so a standby or an import changes a large one in place.")
+	LeadingMasters       = define(seven, "In a cluster with one tablet, the master of the Sentinels becomes the leader, which saves a round trip.")
+	RecordsWithCommits   = define(seven, "A short record of the history travels with the Commit of its transaction, which saves round trips.")
+	CausesOfRemovals     = define(seven, "The history notes whether a key has expired or was evicted, and the value of a short string that has expired.")
 )
 
 // The rules of format 6.
