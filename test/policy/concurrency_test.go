@@ -17,7 +17,7 @@ func TestEveryGoroutineIsListed(t *testing.T) {
 	}
 	started := map[string]bool{}
 	for dir, pkg := range packages(t, "internal", "cmd") {
-		if layout[dir].kind == support {
+		if kindOf(dir) == support {
 			continue
 		}
 		name := shortName(dir)
@@ -53,7 +53,7 @@ func TestRaceDetectorWatchesEveryGoroutine(t *testing.T) {
 	list, _, _ = strings.Cut(list, "\n\n")
 	watched := strings.Fields(list)
 	for dir, pkg := range packages(t, "internal", "cmd") {
-		if layout[dir].kind == support {
+		if kindOf(dir) == support {
 			continue
 		}
 		covers := func(pattern string) bool {

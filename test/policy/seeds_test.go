@@ -27,7 +27,7 @@ func TestTestsHaveFixedSeeds(t *testing.T) {
 	draws, seeded := map[string]bool{}, map[string]bool{}
 	walk(t, ".", func(name string) {
 		dir, isTest := path.Dir(name), strings.HasSuffix(name, "_test.go")
-		if !isTest && !strings.HasPrefix(name, "test/") && layout[dir].kind != support || slices.Contains(unseeded, name) {
+		if !isTest && !strings.HasPrefix(name, "test/") && kindOf(dir) != support || slices.Contains(unseeded, name) {
 			return
 		}
 		set := token.NewFileSet()
