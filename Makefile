@@ -399,8 +399,8 @@ mutants: ## breaks the product on purpose, one place at a time, and requires tha
 	cd test && go run ./mutants $(ARGS)
 
 .PHONY: bench
-bench: build valkey ## Quord beside Valkey, Redis, Kvrocks and etcd; writes bench-results/. ARGS='-groups valkey -duration 2s' runs a part
-	@tools/debian-packages.sh redis-server=redis-server redis-cli=redis-tools redis-benchmark=redis-tools etcd=etcd-server \
+bench: build valkey ## Quord beside Valkey, Redis and Kvrocks; writes bench-results/. ARGS='-groups valkey -duration 2s' runs a part
+	@tools/debian-packages.sh redis-server=redis-server redis-cli=redis-tools redis-benchmark=redis-tools \
 		strace=strace node=nodejs npm=npm /usr/lib/redis/modules/redisearch.so=redis-redisearch
 	@tools/conda.sh kvrocks 2.14 kvrocks
 	QUORD_BINARY="$${QUORD_BINARY:-$(CURDIR)/bin/quord}" go -C test run ./peers $(ARGS)
@@ -422,17 +422,9 @@ scale: lab ## what 30, 100 and 300 simulated nodes cost, with the figures of doc
 many: ## what 30 real processes cost: idle, at a join and at a death; takes minutes
 	go -C test run ./peers many $(ARGS)
 
-.PHONY: writable
-writable: packages ## what an always-writable keyspace costs, and how fast hints are merged
-	go -C test run ./peers writable $(ARGS)
-
 .PHONY: growth
 growth: ## what clients notice when tablets are split and when a node joins 1 GiB of data; takes minutes
 	go -C test run ./peers -groups changes $(ARGS)
-
-.PHONY: steady
-steady: ## service levels for each of ten minutes in which a node is killed, one joins and one leaves
-	go -C test run ./peers steady $(ARGS)
 
 .PHONY: day short-day
 day: ## 10 GB under load through joins, restarts, a kill, a backup, damage and a split; needs 53 GB (ARGS='-mb 1000 -steps absence')
@@ -440,10 +432,6 @@ day: ## 10 GB under load through joins, restarts, a kill, a backup, damage and a
 
 short-day:
 	go -C test run ./peers day -mb 300 -steps join,kill,restart,absence,backup,outdated,damage,split
-
-.PHONY: delay
-delay: ## how long the most expensive commands of one client delay others; takes minutes
-	go -C test run ./peers delay $(ARGS)
 
 .PHONY: clean
 clean: ## removes what was built

@@ -40,7 +40,6 @@ for package in "${missing[@]}"; do
     redis-server) quiet_service redis-server ;;
     haproxy) quiet_service haproxy ;;
     prometheus) quiet_service prometheus ;;
-    etcd-server) quiet_service etcd ;;
   esac
 done
 echo "packages: installed ${missing[*]}"

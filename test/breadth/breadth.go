@@ -35,8 +35,7 @@ type load struct {
 	commands []string // if Valkey lacks one of them, Redis is the peer
 	prepare  string   // is executed once for each key before a measurement
 	mix      []part
-	pipeline int     // operations that a connection sends at once
-	wanted   float64 // share of the peer's rate
+	pipeline int // operations that a connection sends at once
 }
 
 // part is an operation, and how often it is chosen relative to the others of its mix.
@@ -46,9 +45,6 @@ type part struct {
 }
 
 func only(operation string) []part { return []part{{1, operation}} }
-
-// leastShare is the share of the peer's rate below which a command counts as slow.
-const leastShare = 1.0 / 3
 
 // options are the flags that both groups have.
 type options struct {

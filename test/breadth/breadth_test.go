@@ -122,15 +122,15 @@ func TestOnlyRepliesWithResultsCount(t *testing.T) {
 func TestTheLowestShareComesFirst(t *testing.T) {
 	rows := []row{
 		{load{name: "a"}, "", figure{1, 1}, figure{}},
-		{load{name: "b", wanted: 0.5}, valkey, figure{10, 2}, figure{10, 1}},
-		{load{name: "c", wanted: 0.5}, redis, figure{20, 3}, figure{80, 1}},
+		{load{name: "b"}, valkey, figure{10, 2}, figure{10, 1}},
+		{load{name: "c"}, redis, figure{20, 3}, figure{80, 1}},
 	}
 	sortByShare(rows)
 	var out strings.Builder
 	writeTable(&out, rows)
-	const want = `| c | 20 (3.0) | Redis: 80 (1.0) | 0.25 | 3.0 | 0.50 | missed |
-| b | 10 (2.0) | 10 (1.0) | 1.00 | 2.0 | 0.50 | reached |
-| a | 1 (1.0) | | | | | |
+	const want = `| c | 20 (3.0) | Redis: 80 (1.0) | 0.25 | 3.0 |
+| b | 10 (2.0) | 10 (1.0) | 1.00 | 2.0 |
+| a | 1 (1.0) | | | |
 `
 	if !strings.HasSuffix(out.String(), want) {
 		t.Errorf("got\n%swant\n%s", &out, want)

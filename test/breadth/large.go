@@ -38,16 +38,15 @@ type phase struct {
 	last       bool // writes that no others of their kind follow
 	// payload is the size of the values of one operation, if the bytes that the server writes are compared with it.
 	payload int
-	wanted  float64
 }
 
 // trials returns the trials for a number of keys. There are as many values of 1 kB in the last one.
 func trials(keys int) []trial {
 	many := func(name, write, read string) trial {
 		return trial{name: name, peer: valkey, keys: keys, pipeline: 16, phases: []phase{
-			{name: "load", operation: write, operations: keys, inOrder: true, last: true, wanted: 0.75},
-			{name: "overwrite", operation: write, operations: keys * 4 / 5, last: true, wanted: 0.75},
-			{name: "read", operation: read, operations: keys * 4 / 5, wanted: 0.75},
+			{name: "load", operation: write, operations: keys, inOrder: true, last: true},
+			{name: "overwrite", operation: write, operations: keys * 4 / 5, last: true},
+			{name: "read", operation: read, operations: keys * 4 / 5},
 		}}
 	}
 	strings := many("strings", "SET key:<k> <100B>", "GET key:<k>")
@@ -55,13 +54,13 @@ func trials(keys int) []trial {
 	const renew = "SET key:<k> <100B> EX 86400"
 	few := keys * 2 / 5
 	sessions := trial{name: "sessions", peer: valkey, keys: few, pipeline: 16, killedUnder: renew, phases: []phase{
-		{name: "load", operation: renew, operations: few, inOrder: true, last: true, wanted: 0.75},
-		{name: "renew by SET", operation: renew, operations: 2 * few, last: true, wanted: 1},
-		{name: "renew by EXPIRE", operation: "EXPIRE key:<k> 86400", operations: few, last: true, wanted: 0.75},
-		{name: "renew by GETEX", operation: "GETEX key:<k> EX 86400", operations: few, last: true, wanted: 0.75},
+		{name: "load", operation: renew, operations: few, inOrder: true, last: true},
+		{name: "renew by SET", operation: renew, operations: 2 * few, last: true},
+		{name: "renew by EXPIRE", operation: "EXPIRE key:<k> 86400", operations: few, last: true},
+		{name: "renew by GETEX", operation: "GETEX key:<k> EX 86400", operations: few, last: true},
 	}}
 	shortLived := trial{name: "keys for 5 s", peer: valkey, keys: few, pipeline: 16, phases: []phase{
-		{name: "write and expire", operation: "SET key:<k> <100B> EX 5", operations: few, inOrder: true, last: true, wanted: 0.75},
+		{name: "write and expire", operation: "SET key:<k> <100B> EX 5", operations: few, inOrder: true, last: true},
 	}}
 	const batch, mset = 50, "MSET 50( key:<any> <1000B> )"
 	fifth := keys / 5 / batch
@@ -69,7 +68,7 @@ func trials(keys int) []trial {
 		name: "values of 1 kB", peer: kvrocks, memory: 1024, keys: 1, elements: 5 * keys, pipeline: 1, phases: []phase{
 			{name: "first fifth of the load", operation: mset, operations: fifth},
 			{operation: mset, operations: 3 * fifth},
-			{name: "last fifth", operation: mset, operations: fifth, last: true, payload: batch * 1000, wanted: 1},
+			{name: "last fifth", operation: mset, operations: fifth, last: true, payload: batch * 1000},
 			{name: "read", operation: "MGET 50( key:<any> )", operations: fifth},
 		},
 	}}

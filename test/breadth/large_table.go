@@ -37,11 +37,11 @@ func medianPhase(outcomes []outcome, phase int) figure {
 
 // writeComparisons writes a table of the rates, and one of the other figures.
 func writeComparisons(out io.Writer, all []comparison) {
-	fmt.Fprintln(out, "| operations/s (server CPU us/op) | Quord, 1 node | Valkey, appendfsync always | share | times the CPU | wanted | |")
-	fmt.Fprintln(out, "|---|--:|--:|--:|--:|--:|---|")
+	fmt.Fprintln(out, "| operations/s (server CPU us/op) | Quord, 1 node | Valkey, appendfsync always | share | times the CPU |")
+	fmt.Fprintln(out, "|---|--:|--:|--:|--:|")
 	for _, c := range all {
 		for i, p := range c.phases {
-			r := row{load: load{name: c.name + ": " + p.name, wanted: p.wanted}, ours: medianPhase(c.ours, i), theirs: medianPhase(c.theirs, i)}
+			r := row{load: load{name: c.name + ": " + p.name}, ours: medianPhase(c.ours, i), theirs: medianPhase(c.theirs, i)}
 			if c.theirs != nil {
 				r.peer = c.peer
 			}

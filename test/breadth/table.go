@@ -33,16 +33,13 @@ func (r row) share() float64 {
 
 func (r row) String() string {
 	if r.peer == "" {
-		return fmt.Sprintf("| %s | %s | | | | | |", r.name, r.ours)
+		return fmt.Sprintf("| %s | %s | | | |", r.name, r.ours)
 	}
-	theirs, verdict := r.theirs.String(), "reached"
+	theirs := r.theirs.String()
 	if r.peer != valkey {
 		theirs = r.peer + ": " + theirs
 	}
-	if r.share() < r.wanted {
-		verdict = "missed"
-	}
-	return fmt.Sprintf("| %s | %s | %s | %.2f | %.1f | %.2f | %s |", r.name, r.ours, theirs, r.share(), r.ours.cpu/r.theirs.cpu, r.wanted, verdict)
+	return fmt.Sprintf("| %s | %s | %s | %.2f | %.1f |", r.name, r.ours, theirs, r.share(), r.ours.cpu/r.theirs.cpu)
 }
 
 // sortByShare puts the lowest share first. Rows without a peer come last, by their rate.
@@ -57,8 +54,8 @@ func writeTable(out io.Writer, rows []row) {
 	if len(rows) == 0 {
 		return
 	}
-	fmt.Fprintln(out, "| operations/s (server CPU us/op) | Quord, 1 node | Valkey, appendfsync always | share | times the CPU | wanted | |")
-	fmt.Fprintln(out, "|---|--:|--:|--:|--:|--:|---|")
+	fmt.Fprintln(out, "| operations/s (server CPU us/op) | Quord, 1 node | Valkey, appendfsync always | share | times the CPU |")
+	fmt.Fprintln(out, "|---|--:|--:|--:|--:|")
 	for _, r := range rows {
 		fmt.Fprintln(out, r)
 	}

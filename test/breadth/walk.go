@@ -56,7 +56,7 @@ func (f family) dataSet(size string, keys, elements, bytes, pipeline int) dataSe
 	sizes := strings.NewReplacer("$N", strconv.Itoa(elements), "$H", strconv.Itoa(elements/2), "$S", strconv.Itoa(bytes))
 	set := dataSet{keys: keys, elements: elements, fill: "DEL a<k> b<k> c<k> ; " + sizes.Replace(f.fill), refill: true}
 	for line := range strings.Lines(sizes.Replace(strings.TrimSpace(f.operations))) {
-		l := load{pipeline: pipeline, wanted: leastShare}
+		l := load{pipeline: pipeline}
 		operation, remark, _ := strings.Cut(strings.TrimSpace(line), " # ")
 		if prepare, rest, ok := strings.Cut(operation, " => "); ok {
 			l.prepare, operation = prepare, rest

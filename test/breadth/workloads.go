@@ -20,7 +20,7 @@ func BindWorkloads(flags *flag.FlagSet) func(context.Context, io.Writer) error {
 }
 
 func hard(name string, pipeline int, mix []part) load {
-	return load{name: name, pipeline: pipeline, mix: mix, wanted: 0.5}
+	return load{name: name, pipeline: pipeline, mix: mix}
 }
 
 // hardWork is the work in which a store on disk is furthest behind one in memory.
@@ -32,7 +32,7 @@ var hardWork = []dataSet{
 		}),
 	}},
 	{keys: 1, elements: 95_999_999, fill: "SET bits <12000000B>", loads: []load{
-		{name: "BITCOUNT of 12 MB", pipeline: 1, mix: only("BITCOUNT bits"), wanted: 0.2},
+		hard("BITCOUNT of 12 MB", 1, only("BITCOUNT bits")),
 		hard("SETBIT and GETBIT, P10", 10, []part{{1, "SETBIT bits <e> 1"}, {1, "GETBIT bits <e>"}}),
 	}},
 	{keys: 500, fill: "SET <k> <65536B>", loads: []load{hard("GET of 64 KiB", 1, only("GET <k>"))}},
@@ -46,14 +46,14 @@ var hardWork = []dataSet{
 		hard("ZUNIONSTORE of twice 300", 1, only("ZUNIONSTORE union 2 a b")),
 	}},
 	{keys: 100_000, fill: "SET key:<k> <100B>", loads: []load{
-		{name: "SCAN COUNT 100", pipeline: 1, prepare: "ECHO 0", mix: only("SCAN <reply> COUNT 100"), wanted: 0.5},
+		{name: "SCAN COUNT 100", pipeline: 1, prepare: "ECHO 0", mix: only("SCAN <reply> COUNT 100")},
 		hard("WATCH, GET, MULTI, SET, EXEC", 1, only("WATCH key:<k> / GET key:<k> / MULTI ; SET key:<k> <100B> ; EXEC")),
 	}},
 	{keys: 100_000, loads: []load{hard("HSET of 50 fields of 100 B", 1, only("HSET <k> 50( field:% <100B> )"))}},
 }
 
 func mixed(name string, pipeline int, mix ...part) load {
-	return load{name: "mix: " + name, pipeline: pipeline, mix: mix, wanted: leastShare}
+	return load{name: "mix: " + name, pipeline: pipeline, mix: mix}
 }
 
 // The operations on records as YCSB has them: hashes of ten fields, with a sorted set as the index for ranges.

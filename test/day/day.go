@@ -85,8 +85,8 @@ func measure(ctx context.Context, out io.Writer, o options) (err error) {
 	d.load = newLoad(d.data, d.cluster.Nodes)
 	defer d.load.close()
 	fmt.Fprintf(out, "One tablet of %d MB, values of %d B, `--memory %s`, %d requests a second.\n\n", o.size, valueBytes, o.memory(), o.rate)
-	fmt.Fprintln(out, "| step | seconds | CPU seconds of the nodes | GB on their disks | requests | failed | p99, ms | longest, ms | notes | wanted |")
-	fmt.Fprintln(out, "|---|--:|--:|--:|--:|--:|--:|--:|---|---|")
+	fmt.Fprintln(out, "| step | seconds | CPU seconds of the nodes | GB on their disks | requests | failed | p99, ms | longest, ms | notes |")
+	fmt.Fprintln(out, "|---|--:|--:|--:|--:|--:|--:|--:|---|")
 	for _, s := range chosen {
 		failure := d.take(ctx, out, s)
 		if len(d.misses) > 0 {
@@ -109,13 +109,9 @@ func (d *day) take(ctx context.Context, out io.Writer, s step) error {
 	took, t := time.Since(begun), d.load.cut()
 	d.want(err == nil, "%v", err)
 	d.misses = append(d.misses, t.misses(s.excuse)...)
-	verdict := "reached"
-	if len(d.misses) > 0 {
-		verdict = "missed: " + strings.Join(d.misses, "; ")
-	}
-	fmt.Fprintf(out, "| %s | %.0f | %.0f | %.1f | %d | %d | %d | %d | %s | %s |\n", s.title, took.Seconds(), (d.processorTime() - cpu).Seconds(),
+	fmt.Fprintf(out, "| %s | %.0f | %.0f | %.1f | %d | %d | %d | %d | %s |\n", s.title, took.Seconds(), (d.processorTime() - cpu).Seconds(),
 		float64(bytesIn(d.cluster.Dir))/1e9, len(t.waits), t.failed, t.percentile(99).Milliseconds(), t.percentile(100).Milliseconds(),
-		strings.Join(d.notes, "; "), verdict)
+		strings.Join(append(d.notes, d.misses...), "; "))
 	return cmp.Or(err, ctx.Err())
 }
 

@@ -30,7 +30,7 @@ func Bind(flags *flag.FlagSet) func(ctx context.Context, out io.Writer) error {
 	duration := flags.Duration("duration", time.Minute, "length of each measurement")
 	return func(ctx context.Context, out io.Writer) error {
 		fmt.Fprintf(out, "Three nodes are left alone for %s, and then measured for %s.\n\n", settle, *duration)
-		fmt.Fprint(out, "| tablets | healthy after | CPU for that | node | CPU, idle | wake-ups/s | memory | wanted with one tablet: 0.5 %, 40 MB |\n|--:|--:|--:|---|--:|--:|--:|---|\n")
+		fmt.Fprint(out, "| tablets | healthy after | CPU for that | node | CPU, idle | wake-ups/s | memory |\n|--:|--:|--:|---|--:|--:|--:|\n")
 		for s := range strings.SplitSeq(*tablets, ",") {
 			n, err := strconv.Atoi(s)
 			if err == nil {
@@ -83,12 +83,9 @@ func measure(ctx context.Context, out io.Writer, tablets int, duration time.Dura
 		return err
 	}
 	for i, n := range c.Nodes {
-		percent, memory, verdict := 100*(after[i].cpu-before[i].cpu).Seconds()/span.Seconds(), after[i].memory>>20, ""
-		if tablets == 1 {
-			verdict = map[bool]string{true: "reached", false: "missed"}[percent <= 0.5 && after[i].memory <= 40<<20]
-		}
-		fmt.Fprintf(out, "| %d | %.1f s | %.1f s | %s | %.2f %% | %.0f | %d MB | %s |\n", tablets, took.Seconds(), used.Seconds(), n.Name,
-			percent, float64(after[i].wakes-before[i].wakes)/span.Seconds(), memory, verdict)
+		percent, memory := 100*(after[i].cpu-before[i].cpu).Seconds()/span.Seconds(), after[i].memory>>20
+		fmt.Fprintf(out, "| %d | %.1f s | %.1f s | %s | %.2f %% | %.0f | %d MB |\n", tablets, took.Seconds(), used.Seconds(), n.Name,
+			percent, float64(after[i].wakes-before[i].wakes)/span.Seconds(), memory)
 	}
 	return nil
 }

@@ -69,7 +69,6 @@ func TestMissesAreWithinOnePointOfRedis(t *testing.T) {
 				}
 			}
 			t.Logf("Quord: %s; Redis: %s", quord, redis)
-			t.Attr("row", fmt.Sprintf("| `%s` | %.1f %% | %.1f %% |", policy, quord.ratio(), redis.ratio()))
 			if math.Abs(quord.size()/redis.size()-1) > 0.02 {
 				t.Error("the caches differ in size, so their misses cannot be compared")
 			}

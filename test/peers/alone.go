@@ -14,12 +14,9 @@ import (
 	"github.com/quorddb/quord/test/breadth"
 	"github.com/quorddb/quord/test/cold"
 	"github.com/quorddb/quord/test/day"
-	"github.com/quorddb/quord/test/delay"
 	"github.com/quorddb/quord/test/idle"
 	"github.com/quorddb/quord/test/many"
 	"github.com/quorddb/quord/test/search"
-	"github.com/quorddb/quord/test/steady"
-	"github.com/quorddb/quord/test/writable"
 )
 
 // soloGroup is a group that runs alone. It starts what it needs, and has its own flags: `peers idle -tablets 1024`.
@@ -35,19 +32,14 @@ var soloGroups = []soloGroup{
 	{"claims", "paper.md", labTable("claims").bind},
 	{"cold", "benchmarks.md", cold.Bind},
 	{"day", "benchmarks.md", day.Bind},
-	{"delay", "", delay.Bind},
 	{"families", "", families.bind},
 	{"idle", "", idle.Bind},
-	{"json", "", documents.bind},
 	{"large", "benchmarks.md", breadth.BindLarge},
 	{"many", "scale.md", many.Bind},
-	{"misses", "", misses.bind},
 	{"scale", "scale.md", bindScale},
 	{"search", "performance-search.md", search.Bind},
-	{"steady", "", steady.Bind},
 	{"walk", "", breadth.BindWalk},
 	{"workloads", "performance-collections.md", breadth.BindWorkloads},
-	{"writable", "", writable.Bind},
 }
 
 // runSolo measures the group that the first word names, with the flags in the others. It shows the rows as they come.

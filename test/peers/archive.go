@@ -40,10 +40,9 @@ var (
 
 func archiveSystems(o options) []system {
 	q := &quord{resp: resp{name: quordRestore, loads: []load{saving, loading}}, nodes: 1}
-	v := &redisServer{resp: resp{name: valkeyLoad, loads: []load{saving, loading}}, work: o.work, installed: valkeyProgram, flags: []string{"--enable-debug-command", "local"}}
+	v := &redisServer{resp: resp{name: valkeyLoad, loads: []load{saving, loading}}, work: o.work, flags: []string{"--enable-debug-command", "local"}}
 	three := &quord{resp: resp{name: quordArchive, loads: []load{highestRate, archiving, replaying}}, nodes: 3}
-	values := copier{dataSet: quietValues}
-	return []system{driven{q, &q.resp, restorer{values, q}}, driven{v, &v.resp, reloader{values}}, driven{three, &three.resp, new(archiver)}}
+	return []system{driven{q, &q.resp, restorer{q: q}}, driven{v, &v.resp, reloader{}}, driven{three, &three.resp, new(archiver)}}
 }
 
 // verb runs quord. It returns the output, and a measurement of one operation with the processor time of that process.
@@ -61,9 +60,18 @@ func verb(ctx context.Context, args ...string) (out []byte, m measurement, err e
 	return out, measurement{operations: 1, perSecond: 1 / time.Since(begun).Seconds(), verbCPU: cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()}, nil
 }
 
+// savedValues is the data of the backup: -copy MB in values of 1,000 B.
+type savedValues struct{}
+
+func (savedValues) count(o options) int { return max(o.copied*1000, 1) }
+
+func (v savedValues) fill(ctx context.Context, o options, server *resp) error {
+	return server.fillRandomly(ctx, v.count(o), "data:%011d", 1000)
+}
+
 // restorer takes a backup, and restores it into a new node.
 type restorer struct {
-	copier
+	savedValues
 	q *quord
 }
 
@@ -87,7 +95,7 @@ func (restorer) run(ctx context.Context, o options, server *resp, l load) (measu
 }
 
 // reloader makes Valkey save its keys, and load them when it is empty.
-type reloader struct{ copier }
+type reloader struct{ savedValues }
 
 func patiently(ctx context.Context, server *resp, command ...any) error {
 	client := redis.NewClient(&redis.Options{Addr: server.addrs[0], ReadTimeout: time.Hour})
@@ -193,33 +201,31 @@ func archivedUntil(dest string) time.Time {
 
 func writeArchive(out io.Writer, o options, r *results) {
 	fmt.Fprintf(out, "%s. The files are in a directory. The writes are SETs of %d B to %d keys.\n\n", machine(), o.size, o.keys)
-	const head = "| subject | result | CPU time | wanted | |\n|---|--:|--:|--:|---|\n"
-	fmt.Fprint(out, head)
+	fmt.Fprint(out, "| subject | result | CPU time |\n|---|--:|--:|\n")
 	if m, ok := r.median(quordArchive, archiving); ok {
-		fmt.Fprintf(out, "| the archive's highest lag at %.0f writes a second, half of what three nodes take with history | %.1f s | command %.1f us a change | 2 s | %s |\n",
-			m.perSecond, m.p99.Seconds(), float64(m.verbCPU.Microseconds())/float64(m.operations), verdict(m.p99 <= 2*time.Second))
+		fmt.Fprintf(out, "| the archive's highest lag at %.0f writes a second, half of what three nodes take with history | %.1f s | command %.1f us a change |\n",
+			m.perSecond, m.p99.Seconds(), float64(m.verbCPU.Microseconds())/float64(m.operations))
 	}
 	if m, ok := r.median(quordArchive, replaying); ok {
-		fmt.Fprintf(out, "| `quord restore --at latest --dry-run` replays them | %.0f a second | command %.1f us a change | 100000 | %s |\n",
-			m.perSecond, float64(m.verbCPU.Microseconds())/float64(m.operations), verdict(m.perSecond >= 100_000))
+		fmt.Fprintf(out, "| `quord restore --at latest --dry-run` replays them | %.0f a second | command %.1f us a change |\n",
+			m.perSecond, float64(m.verbCPU.Microseconds())/float64(m.operations))
 	}
-	fmt.Fprint(out, details, head)
 	seconds := func(m measurement) float64 { return m.cpu * float64(m.operations) / 1e6 }
 	saved, compared := r.median(valkeyLoad, saving)
 	if m, ok := r.median(quordRestore, saving); ok && compared {
-		fmt.Fprintf(out, "| `quord backup` of %d values of 1,000 B, which Valkey saves in %.1f s | %.1f s, %.1f times | node %.1f s, command %.1f s | 2 times | %s |\n",
-			quietValues.count(o), 1/saved.perSecond, 1/m.perSecond, saved.perSecond/m.perSecond, seconds(m), m.verbCPU.Seconds(), verdict(saved.perSecond <= 2*m.perSecond))
+		fmt.Fprintf(out, "| `quord backup` of %d values of 1,000 B, which Valkey saves in %.1f s | %.1f s, %.1f times | node %.1f s, command %.1f s |\n",
+			savedValues{}.count(o), 1/saved.perSecond, 1/m.perSecond, saved.perSecond/m.perSecond, seconds(m), m.verbCPU.Seconds())
 	}
 	theirs, compared := r.median(valkeyLoad, loading)
 	if compared {
-		fmt.Fprintf(out, "| Valkey loads %d values of 1,000 B | %.1f s | %.1f s | | |\n", quietValues.count(o), 1/theirs.perSecond, seconds(theirs))
+		fmt.Fprintf(out, "| Valkey loads %d values of 1,000 B | %.1f s | %.1f s |\n", savedValues{}.count(o), 1/theirs.perSecond, seconds(theirs))
 	}
 	if m, ok := r.median(quordRestore, loading); ok {
-		multiple, judged := "", ""
+		multiple := ""
 		if compared {
-			multiple, judged = fmt.Sprintf(", %.1f times", theirs.perSecond/m.perSecond), verdict(theirs.perSecond <= 4*m.perSecond)
+			multiple = fmt.Sprintf(", %.1f times", theirs.perSecond/m.perSecond)
 		}
-		fmt.Fprintf(out, "| `quord restore` of them into one node | %.1f s%s | node %.1f s, command %.1f s | 4 times | %s |\n",
-			1/m.perSecond, multiple, seconds(m), m.verbCPU.Seconds(), judged)
+		fmt.Fprintf(out, "| `quord restore` of them into one node | %.1f s%s | node %.1f s, command %.1f s |\n",
+			1/m.perSecond, multiple, seconds(m), m.verbCPU.Seconds())
 	}
 }

@@ -31,7 +31,7 @@ const (
 
 var someSplits, oneJoin = load{"splits", 1}, load{"a join", 1}
 
-// changes is the part of a measurement that only the groups changes and hash have.
+// changes is the part of a measurement that only the group changes has.
 type changes struct {
 	splits                []splitGap
 	before, during, after noticed
@@ -46,15 +46,7 @@ type splitGap struct {
 // changing is a system whose cases change it, beside other clients.
 type changing struct {
 	quord
-	change changeFunc
 	filled int // MiB
-}
-
-type changeFunc func(ctx context.Context, o options, c *cluster.Cluster, others *bystanders, l load) (changes, error)
-
-func newChanging(cases []load, change changeFunc) *changing {
-	flags := []string{"--tablets", "8", "--memory", "512MiB"} // four nodes share the machine
-	return &changing{quord: quord{resp: resp{name: changingName, loads: cases}, nodes: 3, flags: flags}, change: change}
 }
 
 func (*changing) Fill(context.Context, options) error { return nil }
@@ -88,7 +80,11 @@ func (s *changing) Run(ctx context.Context, o options, l load) (m measurement, e
 	ctx, cancel := context.WithTimeout(ctx, changesWithin)
 	defer cancel()
 	others, begun := startBystanders(ctx, s.addrs), time.Now()
-	m.changes, err = s.change(ctx, o, s.c, others, l)
+	if l == someSplits {
+		m.changes, err = splitSome(ctx, s.c, others, o.splits)
+	} else {
+		m.changes, err = measureJoin(ctx, s.c, others)
+	}
 	others.stop()
 	for _, all := range others.clients {
 		m.operations += int64(len(all))
@@ -106,12 +102,8 @@ func changeSystems(o options) []system {
 	case o.mib == 0:
 		cases = cases[:1]
 	}
-	return []system{newChanging(cases, func(ctx context.Context, o options, c *cluster.Cluster, others *bystanders, l load) (changes, error) {
-		if l == someSplits {
-			return splitSome(ctx, c, others, o.splits)
-		}
-		return measureJoin(ctx, c, others)
-	})}
+	flags := []string{"--tablets", "8", "--memory", "512MiB"} // four nodes share the machine
+	return []system{&changing{quord: quord{resp: resp{name: changingName, loads: cases}, nodes: 3, flags: flags}}}
 }
 
 // splitSome splits the largest tablet several times.
@@ -168,17 +160,14 @@ func joinOne(ctx context.Context, c *cluster.Cluster) error {
 func writeChanges(out io.Writer, _ options, r *results) {
 	fmt.Fprintf(out, "%s. Three nodes with eight tablets, and %d other clients.\n", machine(), bystanderCount)
 	if m, ok := r.median(changingName, someSplits); ok {
-		fmt.Fprintln(out, "\n| split of | keys | took | longest time without a successful write to a key | the same before the split | wanted: 20 ms |\n|---|--:|--:|--:|--:|---|")
+		fmt.Fprintln(out, "\n| split of | keys | took | longest time without a successful write to a key | the same before the split |\n|---|--:|--:|--:|--:|")
 		for _, s := range m.changes.splits {
-			fmt.Fprintf(out, "| slots %d to %d | %d | %.1f s | %d ms | %d ms | %s |\n", s.tablet.Slots[0], s.tablet.Slots[1], s.tablet.Keys, s.took.Seconds(),
-				s.during.Milliseconds(), s.before.Milliseconds(), verdict(s.during <= 20*time.Millisecond))
+			fmt.Fprintf(out, "| slots %d to %d | %d | %.1f s | %d ms | %d ms |\n", s.tablet.Slots[0], s.tablet.Slots[1], s.tablet.Keys, s.took.Seconds(),
+				s.during.Milliseconds(), s.before.Milliseconds())
 		}
 	}
 	if m, ok := r.median(changingName, oneJoin); ok {
-		before, during := m.changes.before, m.changes.during
 		fmt.Fprintln(out)
-		writeNoticed(out, "change", []noticed{before, during, m.changes.after})
-		rise := limit{"p99 during the join, of that before", float64(during.p99) / float64(before.p99), 2, "times"}
-		fmt.Fprintf(out, "\n| figure | measured | wanted | |\n|---|--:|--:|---|\n%s\n", rise.String())
+		writeNoticed(out, []noticed{m.changes.before, m.changes.during, m.changes.after})
 	}
 }

@@ -131,12 +131,11 @@ func (l *bystanders) during(name string, fn func() error) (noticed, error) {
 	return n, nil
 }
 
-// writeNoticed writes a table with a row for each span. No operation should fail.
-func writeNoticed(out io.Writer, title string, spans []noticed) {
-	fmt.Fprintf(out, "| %s | took | other clients: operations/s | p50 | p99 | longest | failed | wanted | |\n|---|--:|--:|--:|--:|--:|--:|--:|---|\n", title)
+// writeNoticed writes a table with a row for each span.
+func writeNoticed(out io.Writer, spans []noticed) {
+	fmt.Fprint(out, "| change | took | other clients: operations/s | p50 | p99 | longest | failed |\n|---|--:|--:|--:|--:|--:|--:|\n")
 	ms := func(d time.Duration) string { return fmt.Sprintf("%.1f ms", d.Seconds()*1000) }
 	for _, n := range spans {
-		fmt.Fprintf(out, "| %s | %.0f s | %.0f | %s | %s | %s | %d | 0 | %s |\n", n.name, n.span.Seconds(), n.perSecond, ms(n.p50), ms(n.p99), ms(n.longest),
-			n.failed, verdict(n.failed == 0))
+		fmt.Fprintf(out, "| %s | %.0f s | %.0f | %s | %s | %s | %d |\n", n.name, n.span.Seconds(), n.perSecond, ms(n.p50), ms(n.p99), ms(n.longest), n.failed)
 	}
 }

@@ -13,24 +13,14 @@ import (
 	"github.com/quorddb/quord/test/cluster"
 )
 
-// A test, a benchmark of Go or the lab takes some figures anyway. Their groups run that program, and write the table.
+// A test or the lab takes some figures anyway. Their groups run that program, and write the table.
 
-var (
-	families = countingTest{"-C test ./e2e -run TestJobQueuesOnManyTablets", `Three nodes, the programs' default names, at least 300 jobs a figure.
+var families = countingTest{"-C test ./e2e -run TestJobQueuesOnManyTablets", `Three nodes, the programs' default names, at least 300 jobs a figure.
 
 | log entries for a job | one tablet | 16 tablets, spread | 16 tablets, in families |
 |---|--:|--:|--:|`}
-	misses = countingTest{"-C test ./misses -run TestMissesAreWithinOnePointOfRedis", `One node.
 
-| misses | Quord | Redis |
-|---|--:|--:|`}
-	documents = countingTest{"./internal/redis/types -run ^$ -bench ^BenchmarkJSON$ -benchtime 15x", `One node and its client, pipelines of 64.
-
-| commands | CPU us/op |
-|---|--:|`}
-)
-
-// countingTest is a test or benchmark that reports the rows of a table as attributes with the key "row".
+// countingTest is a test that reports the rows of a table as attributes with the key "row".
 type countingTest struct {
 	args string // of go test
 	head string // of the table

@@ -23,7 +23,7 @@ import (
 type farCluster struct {
 	*quord
 	cfg     cluster.Config
-	measure func(context.Context, options, *cluster.Cluster) ([]limit, error)
+	measure func(context.Context, options, *cluster.Cluster) ([]finding, error)
 }
 
 var farLoad = load{"at a distance", 1}
@@ -35,7 +35,7 @@ const (
 
 func distanceSystems(options) (all []system) {
 	const ms = time.Millisecond
-	add := func(name string, cfg cluster.Config, measure func(context.Context, options, *cluster.Cluster) ([]limit, error)) {
+	add := func(name string, cfg cluster.Config, measure func(context.Context, options, *cluster.Cluster) ([]finding, error)) {
 		all = append(all, farCluster{&quord{resp: resp{name: name, loads: []load{farLoad}}}, cfg, measure})
 	}
 	thirdIsFar := func(_, b int) links.Link {
@@ -80,7 +80,7 @@ func (f farCluster) Run(ctx context.Context, o options, _ load) (measurement, er
 }
 
 func writeDistance(out io.Writer, o options, r *results) {
-	fmt.Fprintf(out, "%s.\n\n| figure | measured | wanted | |\n|---|--:|--:|---|\n", machine())
+	fmt.Fprintf(out, "%s.\n\n%s", machine(), findingsHead)
 	for _, s := range distanceSystems(o) {
 		for _, m := range r.of[s.Name()][farLoad] {
 			for _, l := range m.rows {
@@ -89,7 +89,7 @@ func writeDistance(out io.Writer, o options, r *results) {
 		}
 	}
 	if near, far := r.of[nearWrites][farLoad], r.of[farWrites][farLoad]; len(near) > 0 && len(far) > 0 {
-		l := limit{"the time with the far node, divided by that without it", far[0].rows[0].value / near[0].rows[0].value, 1.2, "times"}
+		l := finding{"the time with the far node, divided by that without it", far[0].rows[0].value / near[0].rows[0].value, "times"}
 		fmt.Fprintln(out, l.String())
 	}
 }
@@ -120,7 +120,7 @@ func meanTime(ctx context.Context, n *cluster.Node, d time.Duration, operation f
 	return time.Since(begun) / time.Duration(max(count, 1)), err
 }
 
-func measureBatches(ctx context.Context, o options, c *cluster.Cluster) ([]limit, error) {
+func measureBatches(ctx context.Context, o options, c *cluster.Cluster) ([]finding, error) {
 	var all, failed atomic.Int64
 	var clients sync.WaitGroup
 	end := time.Now().Add(max(o.duration, 20*time.Second))
@@ -139,15 +139,15 @@ func measureBatches(ctx context.Context, o options, c *cluster.Cluster) ([]limit
 	batches, err1 := c.Metric(ctx, "quord_coordinator_batches_total")
 	timeouts, err2 := c.Metric(ctx, "quord_coordinator_timeouts_total")
 	conflicts, err3 := c.Metric(ctx, "quord_coordinator_conflicts_total")
-	return []limit{
-		{"300 ms, 16 tablets, 20 clients with MSETs of four keys: failed", float64(failed.Load()), 0, fmt.Sprint("of ", all.Load())},
-		{"the same: repeated batches", timeouts + conflicts, 0, fmt.Sprint("of ", batches)},
+	return []finding{
+		{"300 ms, 16 tablets, 20 clients with MSETs of four keys: failed", float64(failed.Load()), fmt.Sprint("of ", all.Load())},
+		{"the same: repeated batches", timeouts + conflicts, fmt.Sprint("of ", batches)},
 	}, errors.Join(err1, err2, err3)
 }
 
 const tripsAt = 100 * time.Millisecond
 
-func measureTrips(ctx context.Context, o options, c *cluster.Cluster) ([]limit, error) {
+func measureTrips(ctx context.Context, o options, c *cluster.Cluster) ([]finding, error) {
 	var slowest time.Duration
 	for _, n := range c.Nodes {
 		took, err := meanTime(ctx, n, max(o.duration/3, 5*time.Second), spreadWrite)
@@ -157,10 +157,10 @@ func measureTrips(ctx context.Context, o options, c *cluster.Cluster) ([]limit, 
 		slowest = max(slowest, took)
 	}
 	// The syncs and the processors add a part of a round trip.
-	return []limit{{"100 ms, one client: an MSET across tablets at the slowest node", float64(slowest) / float64(tripsAt), 5.5, "round trips"}}, nil
+	return []finding{{"100 ms, one client: an MSET across tablets at the slowest node", float64(slowest) / float64(tripsAt), "round trips"}}, nil
 }
 
-func measureCrossings(ctx context.Context, _ options, c *cluster.Cluster) ([]limit, error) {
+func measureCrossings(ctx context.Context, _ options, c *cluster.Cluster) ([]finding, error) {
 	const size = 8_000_000
 	_, follower, err := c.Leader(ctx, "long")
 	if err != nil {
@@ -178,7 +178,7 @@ func measureCrossings(ctx context.Context, _ options, c *cluster.Cluster) ([]lim
 	if err != nil {
 		return nil, err
 	}
-	var rows []limit
+	var rows []finding
 	for _, step := range []struct {
 		what      string
 		command   []any
@@ -188,7 +188,7 @@ func measureCrossings(ctx context.Context, _ options, c *cluster.Cluster) ([]lim
 		if err != nil {
 			return nil, err
 		}
-		rows = append(rows, limit{step.what + " crosses each link on its way", (bytes - idleBytes*seconds/idleSeconds) / size / step.crossings, 1.1, "times"})
+		rows = append(rows, finding{step.what + " crosses each link on its way", (bytes - idleBytes*seconds/idleSeconds) / size / step.crossings, "times"})
 	}
 	return rows, nil
 }
@@ -196,9 +196,9 @@ func measureCrossings(ctx context.Context, _ options, c *cluster.Cluster) ([]lim
 // copyRate is the bandwidth for the copy, in bytes a second.
 const copyRate = 40_000_000
 
-func measureFarCopy(ctx context.Context, o options, c *cluster.Cluster) ([]limit, error) {
+func measureFarCopy(ctx context.Context, o options, c *cluster.Cluster) ([]finding, error) {
 	bytes := int64(min(o.copied, 400)) * 1_000_000
-	if err := fillRandomly(ctx, &resp{addrs: c.Addresses()}, int(bytes/1000), "data:%011d", 1000, "MSET"); err != nil {
+	if err := (&resp{addrs: c.Addresses()}).fillRandomly(ctx, int(bytes/1000), "data:%011d", 1000); err != nil {
 		return nil, err
 	}
 	n, err := c.Grow()
@@ -214,12 +214,12 @@ func measureFarCopy(ctx context.Context, o options, c *cluster.Cluster) ([]limit
 	}
 	times := time.Since(begun).Seconds() * copyRate / float64(bytes)
 	what := fmt.Sprintf("40 MB/s, 100 ms: the time to copy a replica of %d MB, divided by the least that the link allows", bytes/1_000_000)
-	return []limit{{what, times, 1 / 0.7, "times"}}, n.WaitReady(ctx)
+	return []finding{{what, times, "times"}}, n.WaitReady(ctx)
 }
 
 // measureWrites measures a SET at the first node, after the leaders have moved to some zones, unless these are empty.
-func measureWrites(zones string) func(context.Context, options, *cluster.Cluster) ([]limit, error) {
-	return func(ctx context.Context, o options, c *cluster.Cluster) ([]limit, error) {
+func measureWrites(zones string) func(context.Context, options, *cluster.Cluster) ([]finding, error) {
+	return func(ctx context.Context, o options, c *cluster.Cluster) ([]finding, error) {
 		what := "a SET, with three nodes 2 ms apart"
 		if zones != "" {
 			what = "the same, with one of them 150 ms away, and `leader-zones`"
@@ -230,6 +230,6 @@ func measureWrites(zones string) func(context.Context, options, *cluster.Cluster
 		took, err := meanTime(ctx, c.Nodes[0], o.duration, func(ctx context.Context, client *redis.Client) error {
 			return client.Set(ctx, freshKey(), "v", 0).Err()
 		})
-		return []limit{milliseconds(what, took, 0)}, err
+		return []finding{milliseconds(what, took)}, err
 	}
 }

@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 )
 
@@ -12,30 +11,6 @@ const (
 	figuresBegin = "<!-- %s: written by make bench ARGS=-doc -->\n"
 	figuresEnd   = "<!-- end of figures -->\n"
 )
-
-// details is a marker. The figures after it are not for the manual: rates that other groups have too, or those of old releases.
-const details = "\n<!-- not for the manual -->\n\n"
-
-// withoutGoals returns Markdown without the details, whose tables end before their column "wanted". The manual has figures; goals stay in bench-results.
-func withoutGoals(figures string) string {
-	figures, _, _ = strings.Cut(figures, details)
-	var out strings.Builder
-	goals := -1 // the column "wanted" of the current table
-	for line := range strings.Lines(figures) {
-		cells := strings.Split(line, "|")
-		switch {
-		case !strings.HasPrefix(line, "|"):
-			goals = -1
-		case goals < 0:
-			goals = slices.IndexFunc(cells, func(c string) bool { return strings.HasPrefix(c, " wanted") })
-		}
-		if goals >= 0 {
-			line = strings.Join(cells[:goals], "|") + "|\n"
-		}
-		out.WriteString(line)
-	}
-	return out.String()
-}
 
 // update replaces the figures with this name in a document.
 func update(path, name, figures string) error {

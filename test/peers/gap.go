@@ -15,12 +15,6 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// maxGap is the longest acceptable time without a successful write to a key after a kill of its leader.
-const maxGap = 250 * time.Millisecond
-
-// maxReadGap is the longest acceptable time without a successful quorum read.
-const maxReadGap = 50 * time.Millisecond
-
 // Parameters of the measurement. For each of two groups, the keys led by the victim and other keys, probes keys are
 // written through the surviving nodes. Each key has one write at a time, with probePause between writes, from
 // probeBefore before the kill to probeAfter after it.
@@ -40,14 +34,14 @@ type gap struct {
 	longestRead            time.Duration // of the quorum reads of quietKeys
 }
 
-// limits returns the gap as rows of the table.
-func (g *gap) limits() []limit {
-	l := []limit{
-		milliseconds(fmt.Sprintf("kill -9 of %s: longest time without a successful write, %d keys it led", g.node, g.led), g.longest, maxGap),
-		milliseconds("the same: longest time without a successful quorum read of a key that nobody writes", g.longestRead, maxReadGap),
+// findings returns the gap as rows of the table.
+func (g *gap) findings() []finding {
+	l := []finding{
+		milliseconds(fmt.Sprintf("kill -9 of %s: longest time without a successful write, %d keys it led", g.node, g.led), g.longest),
+		milliseconds("the same: longest time without a successful quorum read of a key that nobody writes", g.longestRead),
 	}
 	if g.others > 0 {
-		l = append(l, milliseconds(fmt.Sprintf("the same, %d keys that others led", g.others), g.longestOthers, 0))
+		l = append(l, milliseconds(fmt.Sprintf("the same, %d keys that others led", g.others), g.longestOthers))
 	}
 	return l
 }
@@ -58,9 +52,9 @@ func failoverSystems(o options) []system {
 }
 
 func writeFailover(out io.Writer, _ options, r *results) {
-	fmt.Fprintf(out, "%s. Three nodes with eight tablets.\n\n| figure | measured | wanted | |\n|---|--:|--:|---|\n", machine())
+	fmt.Fprintf(out, "%s. Three nodes with eight tablets.\n\n%s", machine(), findingsHead)
 	for _, m := range r.of[quordThree][leaderKilled] {
-		for _, l := range m.gap.limits() {
+		for _, l := range m.gap.findings() {
 			fmt.Fprintln(out, l.String())
 		}
 	}

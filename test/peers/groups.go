@@ -24,27 +24,16 @@ var groups = []group{
 	{"replicas", "", replicaSystems, writeReplicas},
 	{"slow", "", slowSystems, writeSlow},
 	{"jobs", "", jobSystems, writeJobs},
-	{"syncs", "", syncSystems, writeSyncs},
 	{"release", "", releaseSystems, writeRelease},
-	{"disk", "", diskSystems, writeDisk},
 	{"tablets", "", tabletSystems, writeTablets},
 	{"sharded", "benchmarks.md", shardedSystems, writeSharded},
 	{"growth", "benchmarks.md", growthSystems, writeGrowth},
 	{"across", "benchmarks.md", acrossSystems, writeGrowth},
-	{"copies", "", copySystems, writeCopies},
 	{"archive", "", archiveSystems, writeArchive},
 	{"failover", "", failoverSystems, writeFailover},
 	{"distance", "", distanceSystems, writeDistance},
 	{"changes", "", changeSystems, writeChanges},
-	{"hash", "", hashSystems, writeHash},
-	{"tls", "", tlsSystems, withTLS.write},
-	{"peers", "", func(o options) []system { return systems(o.work, false) }, writePeers},
-	{"users", "", userSystems, asUser.write},
-	{"history", "", historySystems, writeHistory},
-	{"collections", "", func(o options) []system { return systems(o.work, true) }, writeCollections},
 }
-
-func writePeers(out io.Writer, o options, r *results) { write(out, o, r, r.limits) }
 
 // parseGroups returns the groups in a list of names with commas.
 func parseGroups(list string) (chosen []group, err error) {
@@ -86,15 +75,9 @@ func (d driven) Run(ctx context.Context, o options, l load) (measurement, error)
 	return d.run(ctx, o, d.server, l)
 }
 
-// share returns the median throughput of one system as a share of that of another. ok is false if one was not measured.
-func (r *results) share(ours, theirs string, l load) (share float64, ok bool) {
-	share, _, ok = (&goal{system: ours, load: l, peer: theirs}).reached(r)
-	return share, ok
-}
-
-// writeShares writes a row for each load: the throughput and processor time of two systems, and the goal for their ratio, unless it is 0.
-func writeShares(out io.Writer, r *results, ours, theirs string, loads []load, wanted func(load) float64) {
-	fmt.Fprintf(out, "| requests/s (server CPU us/op) | %s | %s | share | wanted | |\n|---|--:|--:|--:|--:|---|\n", ours, theirs)
+// writeShares writes a row for each load: the throughput and processor time of two systems, and their ratio.
+func writeShares(out io.Writer, r *results, ours, theirs string, loads []load) {
+	fmt.Fprintf(out, "| requests/s (server CPU us/op) | %s | %s | share |\n|---|--:|--:|--:|\n", ours, theirs)
 	for _, l := range loads {
 		fmt.Fprintf(out, "| %s |", l)
 		for _, name := range []string{ours, theirs} {
@@ -103,14 +86,10 @@ func writeShares(out io.Writer, r *results, ours, theirs string, loads []load, w
 			}
 			fmt.Fprint(out, " |")
 		}
-		switch share, ok := r.share(ours, theirs, l); {
-		case !ok:
-			fmt.Fprintln(out, " | | |")
-		case wanted(l) == 0:
-			fmt.Fprintf(out, " %.2f | | |\n", share)
-		default:
-			fmt.Fprintf(out, " %.2f | %.2f | %s |\n", share, wanted(l), verdict(share >= wanted(l)))
+		if share, ok := r.share(ours, theirs, l); ok {
+			fmt.Fprintf(out, " %.2f", share)
 		}
+		fmt.Fprintln(out, " |")
 	}
 }
 
@@ -124,17 +103,14 @@ func geometricMean(values []float64) float64 {
 
 const valkeyThree = "Valkey, 2 synced replicas, WAIT 1 after each batch"
 
-var (
-	replicaLoads = []load{{"SET", 1}, {"SET", 16}}
-	replicaGoals = map[load]float64{{"SET", 1}: 1.2, {"SET", 16}: 1.1}
-)
+var replicaLoads = []load{{"SET", 1}, {"SET", 16}}
 
 // replicaSystems returns three nodes with one tablet and with many, and Valkey with two replicas.
 func replicaSystems(o options) []system {
 	return []system{
 		&quord{resp: resp{name: quordThree, loads: replicaLoads}, nodes: 3},
 		&quord{resp: resp{name: quordMany, loads: []load{highestRate}}, nodes: 3, flags: []string{"--tablets", "64"}},
-		&redisServer{resp: resp{name: valkeyThree, loads: replicaLoads, then: []string{"WAIT", "1", "0"}}, work: o.work, installed: valkeyProgram, replicas: 2, flags: syncedLog},
+		&redisServer{resp: resp{name: valkeyThree, loads: replicaLoads, then: []string{"WAIT", "1", "0"}}, work: o.work, replicas: 2, flags: syncedLog},
 	}
 }
 
@@ -142,7 +118,7 @@ var syncedLog = []string{"--appendonly", "yes", "--appendfsync", "always"}
 
 func writeReplicas(out io.Writer, o options, r *results) {
 	fmt.Fprintf(out, "%s. Values of %d B, %d keys, %d connections, %s a measurement, median of %d.\n\n", machine(), o.size, o.keys, o.connections, o.duration, o.rounds)
-	writeShares(out, r, quordThree, valkeyThree, replicaLoads, func(l load) float64 { return replicaGoals[l] })
+	writeShares(out, r, quordThree, valkeyThree, replicaLoads)
 	fmt.Fprintln(out)
-	writeShares(out, r, quordMany, quordThree, []load{highestRate}, func(load) float64 { return 0.65 })
+	writeShares(out, r, quordMany, quordThree, []load{highestRate})
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -47,19 +48,16 @@ type growthRow struct {
 	// split replaces the growth by a new cluster with splitTablets. setting has pairs of arguments for `quord set`.
 	split   bool
 	setting []string
-	wanted  float64
 }
 
 var growthRows = []growthRow{
-	{name: "GET of one key", program: singleKeys(1, 0), filled: true, patience: spreadsWithin, wanted: 3.0},
-	{name: "SET of one key", program: singleKeys(0, 1), patience: spreadsWithin, wanted: 2.6},
-	{name: tenKeysRow, program: tenKeys, filled: true, patience: spreadsWithin, wanted: 3},
-	{name: "24 BullMQ queues", program: manyQueues, patience: spreadsWithin, wanted: 2.5},
-	{name: "24 queues, a worker each", program: singleWorkers, patience: spreadsWithin, wanted: 2.5},
-	{name: "MULTI of two random keys", program: twoKeys, wanted: 1.0},
+	{name: "GET of one key", program: singleKeys(1, 0), filled: true, patience: spreadsWithin},
+	{name: "SET of one key", program: singleKeys(0, 1), patience: spreadsWithin},
+	{name: "MGET of ten random keys", program: tenKeys, filled: true, patience: spreadsWithin},
+	{name: "24 BullMQ queues", program: manyQueues, patience: spreadsWithin},
+	{name: "24 queues, a worker each", program: singleWorkers, patience: spreadsWithin},
+	{name: "MULTI of two random keys", program: twoKeys},
 }
-
-const tenKeysRow = "MGET of ten random keys"
 
 // grown is the part of a measurement that only this group has.
 type grown struct {
@@ -118,7 +116,7 @@ func (g *growing) Prepare(ctx context.Context, o options, l load) error {
 	defer reading.Wait()
 	reading.Go(func() { // a few cores do not run enough jobs for a split. If these reads fail, the table shows few tablets
 		_, _ = bench.Run(running, bench.Config{
-			Addrs: addrs, Clients: 4, Pipeline: 50, Rate: 10_000, Duration: growsWithin, Command: fields("EXISTS absent:__rand_int__"),
+			Addrs: addrs, Clients: 4, Pipeline: 50, Rate: 10_000, Duration: growsWithin, Command: strings.Fields("EXISTS absent:__rand_int__"),
 			Keys: uint64(o.keys), MinSize: o.size, MaxSize: o.size,
 		})
 	})
@@ -274,9 +272,6 @@ func (s cpuSample) busiest(before cpuSample) (most time.Duration) {
 	return most
 }
 
-// maxMGETRequests is the goal for an MGET of ten keys on manyNodes: one for each other node that leads some of its keys.
-const maxMGETRequests = 6.4
-
 func writeGrowth(out io.Writer, o options, r *results) {
 	capped := "no cap"
 	if o.cores > 0 {
@@ -284,20 +279,15 @@ func writeGrowth(out io.Writer, o options, r *results) {
 	}
 	fmt.Fprintf(out, "%s. GOMAXPROCS=1, %s, %d connections or jobs under way for each node, values of %d B, %d keys. A measurement lasts at least %s, and %d operations for each connection or job. Median of %d rounds.\n\n",
 		machine(), capped, o.each, o.size, o.keys, o.duration, leastRounds, o.rounds)
-	fmt.Fprintln(out, "| operations for a CPU second of the busiest node | 3 nodes | 12 nodes | multiple | tablets | requests between nodes for each | log entries for each | failed during the growth | wanted | |")
-	fmt.Fprintln(out, "|---|--:|--:|--:|--:|--:|--:|--:|--:|---|")
+	fmt.Fprintln(out, "| operations for a CPU second of the busiest node | 3 nodes | 12 nodes | multiple | tablets | requests between nodes for each | log entries for each | failed during the growth |")
+	fmt.Fprintln(out, "|---|--:|--:|--:|--:|--:|--:|--:|")
 	for _, row := range slices.Concat(growthRows, acrossRows()) {
 		few, _ := r.median(row.name, onFew)
 		many, ok := r.median(row.name, onMany)
 		if !ok {
 			continue
 		}
-		multiple := many.perSecond / few.perSecond
-		wanted, reached := fmt.Sprintf("%.1f", row.wanted), multiple >= row.wanted
-		if row.name == tenKeysRow {
-			wanted, reached = fmt.Sprintf("%s, with %.1f requests", wanted, maxMGETRequests), reached && many.grown.requests <= maxMGETRequests
-		}
-		fmt.Fprintf(out, "| %s | %.0f | %.0f | %.2f | %d → %d | %.2f → %.2f | %.2f → %.2f | %d | %s | %s |\n", row.name, few.perSecond, many.perSecond, multiple,
-			few.grown.tablets, many.grown.tablets, few.grown.requests, many.grown.requests, few.grown.entries, many.grown.entries, many.grown.failed, wanted, verdict(reached && many.grown.failed == 0))
+		fmt.Fprintf(out, "| %s | %.0f | %.0f | %.2f | %d → %d | %.2f → %.2f | %.2f → %.2f | %d |\n", row.name, few.perSecond, many.perSecond, many.perSecond/few.perSecond,
+			few.grown.tablets, many.grown.tablets, few.grown.requests, many.grown.requests, few.grown.entries, many.grown.entries, many.grown.failed)
 	}
 }

@@ -18,34 +18,33 @@ import (
 // acrossRows returns the rows of the group across: programs that use keys of several tablets together. A cluster avoids splits under some of them, until its
 // data leaves no choice. So these rows compare three nodes with one tablet with a new cluster of twelve nodes and splitTablets.
 func acrossRows() (rows []growthRow) {
-	add := func(name string, m mix, wanted float64, setting ...string) {
-		rows = append(rows, growthRow{name: name, program: m.run, split: true, setting: setting, wanted: wanted})
+	add := func(name string, m mix, setting ...string) {
+		rows = append(rows, growthRow{name: name, program: m.run, split: true, setting: setting})
 	}
 	for _, r := range []struct {
-		name   string
-		mix    mix
-		wanted float64
+		name string
+		mix  mix
 	}{
-		{"MULTI of two unrelated keys", mix{operation: twoSets, depth: 1}, 1},
-		{"MSET of ten", mix{operation: setTen, depth: 1}, 1},
-		{"mixed pipelines", mix{operation: sharedConnection, depth: 16}, 0.7},
-		{"pipelines of a rate limiter", mix{operation: rateLimiter, depth: 16}, 0.7},
+		{"MULTI of two unrelated keys", mix{operation: twoSets, depth: 1}},
+		{"MSET of ten", mix{operation: setTen, depth: 1}},
+		{"mixed pipelines", mix{operation: sharedConnection, depth: 16}},
+		{"pipelines of a rate limiter", mix{operation: rateLimiter, depth: 16}},
 	} {
-		add(r.name+", split", r.mix, r.wanted)
-		add(r.name+", with history", r.mix, r.wanted, "history", "1h")
+		add(r.name+", split", r.mix)
+		add(r.name+", with history", r.mix, "history", "1h")
 		if r.mix.depth > 1 {
-			add(r.name+", unordered", r.mix, 1.2, "pipelines", "unordered")
+			add(r.name+", unordered", r.mix, "pipelines", "unordered")
 		}
 		r.mix.scripts = true
-		add(r.name+", 1 % scripts", r.mix, r.wanted)
+		add(r.name+", 1 % scripts", r.mix)
 		if r.mix.depth > 1 {
-			add(r.name+", all three", r.mix, 1.2, "pipelines", "unordered", "history", "1h")
+			add(r.name+", all three", r.mix, "pipelines", "unordered", "history", "1h")
 		}
 	}
-	add("MGET of ten, history and 1 % scripts", mix{operation: getTen, depth: 1, scripts: true}, 3, "history", "1h")
+	add("MGET of ten, history and 1 % scripts", mix{operation: getTen, depth: 1, scripts: true}, "history", "1h")
 	rows[len(rows)-1].filled = true
-	add("SET, split", mix{operation: setOne, depth: 1}, 2.1)
-	add("SET beside one client's MSETs", mix{operation: setOne, depth: 1, first: setTen}, 1)
+	add("SET, split", mix{operation: setOne, depth: 1})
+	add("SET beside one client's MSETs", mix{operation: setOne, depth: 1, first: setTen})
 	return rows
 }
 

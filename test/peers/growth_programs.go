@@ -43,7 +43,7 @@ func generated(c bench.Config) program {
 
 func singleKeys(gets, sets int) program { return generated(bench.Config{Gets: gets, Sets: sets}) }
 
-var tenKeys = generated(bench.Config{Command: fields("MGET" + strings.Repeat(" key:__rand_int__", 10))})
+var tenKeys = generated(bench.Config{Command: strings.Fields("MGET" + strings.Repeat(" key:__rand_int__", 10))})
 
 // twoKeys counts transactions of two SETs.
 func twoKeys(ctx context.Context, o options, addrs []string, report func(int64)) (int64, error) {

@@ -19,7 +19,7 @@ func jobSystems(o options) []system { return besideValkey(o, jobLoads, 0, bullMQ
 
 func writeJobs(out io.Writer, o options, r *results) {
 	fmt.Fprintf(out, "%s. BullMQ with 50 jobs under way, %s a measurement, median of %d.\n\n", machine(), o.duration, o.rounds)
-	writeShares(out, r, quordOne, valkeySync, jobLoads, func(load) float64 { return 0.8 })
+	writeShares(out, r, quordOne, valkeySync, jobLoads)
 }
 
 // bullMQ is the driver of the group.

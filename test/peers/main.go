@@ -1,12 +1,11 @@
-// Command peers compares Quord with other databases on one machine: Valkey, Kvrocks and Debian's redis-server for one node, Valkey and
-// Redis with replicas and Debian's etcd-server for three. It has several groups (groups.go), which can be run alone. In each round, each system is started, filled, measured and stopped. The result is the
-// median of all rounds, so that changes in the machine's speed affect all systems alike.
+// Command peers compares Quord with Valkey and with its last release, on one machine. It has several groups (groups.go), which can be run
+// alone. In each round, each system is started, filled, measured and stopped. The result is the median of all rounds, so that changes in
+// the machine's speed affect all systems alike.
 //
-// `quord bench` generates the load for Quord and Redis, which share a protocol. etcd is driven through its own Go
-// client, with the same number of connections. Server CPU is the processor time of the servers' processes, so it does
-// not depend on the load generator. Throughput does, because generator and servers share the machine.
+// Server CPU is the processor time of the servers' processes, so it does not depend on the load generator. Throughput does, because
+// generator and servers share the machine.
 //
-// Further groups measure Quord alone (alone.go).
+// Further groups have their own flags, and run alone (alone.go).
 //
 // It owns the processes that it starts and the directory bench-results, and prints a table in Markdown.
 package main
@@ -39,14 +38,12 @@ type options struct {
 	cores       float64 // for each node in that group
 	out         string
 	only        string
-	limits, doc bool
-	collections bool
+	doc         bool
 	kills       int
 	groups      string
 	memory      int // MiB
 	copied      int // MB
 	mib, splits int // of the group changes
-	elements    int // of the group hash
 	idle        time.Duration
 	work        string // a temporary directory
 }
@@ -62,26 +59,15 @@ func main() {
 	flag.Float64Var(&o.cores, "cap", 0.1, "cores of each node in the group growth while it is measured; needs root. 0 means no cap")
 	flag.StringVar(&o.out, "out", "", "directory for the results (default bench-results in the repository's root)")
 	flag.StringVar(&o.only, "only", "", "measure only systems with this text in their name")
-	flag.BoolVar(&o.limits, "limits", true, "in the group peers, also measure how soon a new cluster serves")
 	flag.IntVar(&o.kills, "kills", 3, "number of kills in the group failover")
-	flag.BoolVar(&o.collections, "collections", false, "the same as -groups collections")
-	flag.BoolVar(&o.doc, "doc", false, "put the figures, without their goals, into the pages of doc too, and the pictures into doc/figures")
-	flag.StringVar(&o.groups, "groups", "valkey,replicas,slow,jobs,syncs,disk,tablets,sharded,growth,across,failover,distance,changes,archive,copies,tls,peers,users,history", "the groups to measure, with commas; there are also collections, hash and release")
-	flag.IntVar(&o.memory, "memory", 128, "MiB of cache in the group disk, which has four times as much data")
-	flag.IntVar(&o.copied, "copy", 3000, "MB of values that the group copies copies, and the group archive restores; its hash has a field for each 300 bytes of that")
+	flag.BoolVar(&o.doc, "doc", false, "put the figures into the pages of doc too, and the pictures into doc/figures")
+	flag.StringVar(&o.groups, "groups", "valkey,replicas,slow,jobs,tablets,sharded,growth,across,failover,distance,changes,archive", "the groups to measure, with commas; there is also release")
+	flag.IntVar(&o.memory, "memory", 128, "MiB of cache for the data beyond memory in the group release, which is four times as large")
+	flag.IntVar(&o.copied, "copy", 3000, "MB of values that the group archive restores")
 	flag.DurationVar(&o.idle, "idle", 15*time.Second, "longest wait for an idle machine before a measurement")
 	flag.IntVar(&o.mib, "mib", 1024, "MiB of data when a fourth node joins, in the group changes")
 	flag.IntVar(&o.splits, "splits", 6, "number of splits in the group changes")
-	flag.IntVar(&o.elements, "elements", 1_000_000, "fields in the group hash. With -groups changes, it runs that group instead")
 	flag.Parse()
-	flag.Visit(func(f *flag.Flag) {
-		if f.Name == "elements" && o.groups == "changes" {
-			o.groups = "hash"
-		}
-	})
-	if o.collections {
-		o.groups = "collections"
-	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	err := errors.Join(run(ctx, o), cluster.Cleanup())
@@ -123,10 +109,9 @@ func run(ctx context.Context, o options) error {
 	measured := map[string]*results{}
 	for _, g := range chosen {
 		o := o
-		if slices.Contains([]string{"syncs", "copies", "archive", "failover", "distance", "changes", "hash"}, g.name) {
+		if slices.Contains([]string{"archive", "failover", "distance", "changes"}, g.name) {
 			o.rounds, o.duration = 1, o.duration*time.Duration(o.rounds)
 		}
-		o.collections = g.name == "collections"
 		r, err := measureGroup(ctx, o, g)
 		if err == nil {
 			measured[g.name], err = r, report(o, root, g, r)
@@ -168,12 +153,7 @@ func measureGroup(ctx context.Context, o options, g group) (r *results, err erro
 			}
 		}
 	}
-	if o.limits && g.name == "peers" && strings.Contains(quordThree, o.only) {
-		var ready time.Duration
-		ready, err = measureStart(ctx)
-		r.limits = []limit{milliseconds("quord dev: all three nodes have answered a SET", ready, 1500*time.Millisecond)}
-	}
-	return r, err
+	return r, nil
 }
 
 // report prints the figures of a group, and writes them to files.
@@ -204,7 +184,7 @@ func store(o options, root, name, page, figures string) error {
 	fmt.Printf("\nwritten to %s\n", path)
 	err := os.WriteFile(path, []byte(figures), 0o644)
 	if o.doc && page != "" {
-		err = errors.Join(err, update(filepath.Join(root, "doc", page), name, withoutGoals(figures)))
+		err = errors.Join(err, update(filepath.Join(root, "doc", page), name, figures))
 	}
 	return err
 }

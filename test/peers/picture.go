@@ -53,11 +53,12 @@ func growthPicture(r *results, rows []growthRow) []byte {
 	const linear = manyNodes / fewNodes
 	var bars []bar
 	for _, g := range rows {
-		multiple, _, ok := (&goal{system: g.name, load: onMany, peer: g.name, other: onFew}).reached(r)
-		if !ok {
+		few, ok1 := r.median(g.name, onFew)
+		many, ok2 := r.median(g.name, onMany)
+		if !ok1 || !ok2 {
 			return nil
 		}
-		bars = append(bars, bar{g.name, multiple})
+		bars = append(bars, bar{g.name, many.perSecond / few.perSecond})
 	}
 	return barChart("The work of twelve nodes, as a multiple of that of three", "Operations for each second of processor time of the busiest node",
 		"%.1f", bars, []bar{{"1: three nodes", 1}, {fmt.Sprint(linear, ": linear"), linear}})

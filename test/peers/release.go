@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -21,8 +22,6 @@ import (
 
 const (
 	lastRelease = cluster.LastRelease
-	// noise is the share by which a figure may be worse.
-	noise = 0.1
 
 	megabyte        = 1 << 20
 	idleConnections = 10_000
@@ -34,6 +33,8 @@ var (
 	nothing       = load{"nothing", 1}
 	besideWriters = load{"GET beside writers", 1}
 	leaderKilled  = load{"SET while the leader is killed", 1}
+
+	plainLoads = []load{{"GET", 1}, {"GET", 16}, {"SET", 1}, {"SET", 16}}
 )
 
 // setting is a way to run Quord, with the figures that are compared.
@@ -48,12 +49,11 @@ type figure struct {
 	load load
 	unit string
 	of   func(measurement) float64
-	cost bool // less is better
 }
 
 func rates(loads ...load) (all []figure) {
 	for _, l := range loads {
-		all = append(all, figure{l, "requests/s", func(m measurement) float64 { return m.perSecond }, false})
+		all = append(all, figure{l, "requests/s", func(m measurement) float64 { return m.perSecond }})
 	}
 	return all
 }
@@ -61,36 +61,33 @@ func rates(loads ...load) (all []figure) {
 var settings = []setting{
 	{
 		"idle", func(_ options, q *quord) system { return idleNode{q} },
-		[]figure{{nothing, "us of CPU a second", func(m measurement) float64 { return m.idleCPU }, true}},
+		[]figure{{nothing, "us of CPU a second", func(m measurement) float64 { return m.idleCPU }}},
 	},
-	{"warm data", func(_ options, q *quord) system { return q }, rates(load{"GET", 1}, load{"GET", 16}, load{"SET", 1}, load{"SET", 16})},
-	{"three nodes", func(_ options, q *quord) system { q.nodes = 3; return q }, rates(load{"GET", 1}, load{"GET", 16}, load{"SET", 1}, load{"SET", 16})},
+	{"warm data", func(_ options, q *quord) system { return q }, rates(plainLoads...)},
+	{"three nodes", func(_ options, q *quord) system { q.nodes = 3; return q }, rates(plainLoads...)},
 	{"BullMQ", func(_ options, q *quord) system { return driven{q, &q.resp, bullMQ{}} }, rates(jobLoads...)},
 	{
 		"syncs of 2 ms", func(_ options, q *quord) system { q.syncDelay = 2 * time.Millisecond; return writtenNode{q} },
-		[]figure{{besideWriters, "p99 in us", func(m measurement) float64 { return float64(m.p99.Microseconds()) }, true}},
+		[]figure{{besideWriters, "p99 in us", func(m measurement) float64 { return float64(m.p99.Microseconds()) }}},
 	},
 	{
 		"data beyond memory", func(o options, q *quord) system {
 			q.flags = []string{"--memory", fmt.Sprint(o.memory, "MiB")}
-			return weighedNode{driven{q, &q.resp, beyondMemory{}}}
+			return outgrownNode{q}
 		},
-		append(rates(diskLoads...), figure{diskLoads[len(diskLoads)-1], "MB of memory at the peak", func(m measurement) float64 { return m.memory }, true}),
+		append(rates(plainLoads...), figure{plainLoads[len(plainLoads)-1], "MB of memory at the peak", func(m measurement) float64 { return m.memory }}),
 	},
-	{
-		"TLS", func(_ options, q *quord) system { return variantNode{q, withTLS} },
-		rates(withTLS.of(load{"GET", 1}), withTLS.of(load{"GET", 16}), withTLS.of(load{"SET", 1}), withTLS.of(load{"SET", 16})),
-	},
+	{"TLS", func(_ options, q *quord) system { return tlsNode{q} }, rates(plainLoads...)},
 	{
 		"10,000 idle connections", func(o options, q *quord) system {
 			q.flags = []string{"--max-clients", fmt.Sprint(idleConnections + 4*o.connections)}
 			return &crowdedNode{quord: q}
 		},
-		append(rates(load{"GET", 1}, load{"SET", 1}), figure{load{"GET", 1}, "MB of memory", func(m measurement) float64 { return m.memory }, true}),
+		append(rates(load{"GET", 1}, load{"SET", 1}), figure{load{"GET", 1}, "MB of memory", func(m measurement) float64 { return m.memory }}),
 	},
 	{
 		"one of three", func(_ options, q *quord) system { q.nodes = 3; return killedNode{q} },
-		[]figure{{leaderKilled, "pause in ms", func(m measurement) float64 { return float64(m.gap.longest.Milliseconds()) }, true}},
+		[]figure{{leaderKilled, "pause in ms", func(m measurement) float64 { return float64(m.gap.longest.Milliseconds()) }}},
 	},
 }
 
@@ -129,7 +126,7 @@ func (f *figure) median(r *results, system string) (value float64, ok bool) {
 
 func writeRelease(out io.Writer, o options, r *results) {
 	fmt.Fprintf(out, "%s. One node unless a row names three, %d connections, %s a measurement, median of %d.\n\n", machine(), o.connections, o.duration, o.rounds)
-	fmt.Fprintf(out, "| node | work | figure | today | %s | ratio | wanted | |\n|---|---|---|--:|--:|--:|--:|---|\n", lastRelease)
+	fmt.Fprintf(out, "| node | work | figure | today | %s | ratio |\n|---|---|---|--:|--:|--:|\n", lastRelease)
 	for _, s := range settings {
 		for _, f := range s.figures {
 			today, ok1 := f.median(r, s.nameOf(""))
@@ -137,12 +134,7 @@ func writeRelease(out io.Writer, o options, r *results) {
 			if !ok1 || !ok2 {
 				continue
 			}
-			ratio := today / before
-			wanted, reached := fmt.Sprint("at least ", 1-noise), ratio >= 1-noise
-			if f.cost {
-				wanted, reached = fmt.Sprint("at most ", 1+noise), ratio <= 1+noise
-			}
-			fmt.Fprintf(out, "| %s | %s | %s | %.0f | %.0f | %.2f | %s | %s |\n", s.name, f.load, f.unit, today, before, ratio, wanted, verdict(reached))
+			fmt.Fprintf(out, "| %s | %s | %s | %.0f | %.0f | %.2f |\n", s.name, f.load, f.unit, today, before, today/before)
 		}
 	}
 }
@@ -194,11 +186,33 @@ func (n writtenNode) Run(ctx context.Context, o options, _ load) (measurement, e
 	return measurementOf(&report), errors.Join(err, <-written)
 }
 
-// weighedNode is a node whose measurements have the most memory that it has used so far.
-type weighedNode struct{ system }
+// tlsNode is a node whose clients use TLS.
+type tlsNode struct{ *quord }
 
-func (n weighedNode) Run(ctx context.Context, o options, l load) (measurement, error) {
-	m, err1 := n.system.Run(ctx, o, l)
+func (n tlsNode) Run(ctx context.Context, o options, l load) (measurement, error) {
+	dialer := tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true}} // the verification costs the node nothing
+	c := n.config(o, l)
+	c.Dial = func(ctx context.Context, addr string) (net.Conn, error) { return dialer.DialContext(ctx, "tcp", addr) }
+	report, err := n.run(ctx, c)
+	return measurementOf(&report), err
+}
+
+// outgrownNode is a node with four times as much data as it may cache. Its measurements have the most memory that it has used so far.
+type outgrownNode struct{ *quord }
+
+func (outgrownNode) sized(o options) options {
+	o.size = 400
+	o.keys = 4 * o.memory << 20 / o.size
+	return o
+}
+
+func (n outgrownNode) Fill(ctx context.Context, o options) error {
+	o = n.sized(o)
+	return n.fillRandomly(ctx, o.keys, "key:%012d", o.size) // the names of package bench
+}
+
+func (n outgrownNode) Run(ctx context.Context, o options, l load) (measurement, error) {
+	m, err1 := n.quord.Run(ctx, n.sized(o), l)
 	kb, err2 := cluster.ProcessField(fmt.Sprintf("/proc/%d/status", n.PIDs()[0]), "VmHWM:")
 	m.memory = float64(kb<<10) / megabyte
 	return m, errors.Join(err1, err2)

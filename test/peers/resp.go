@@ -3,9 +3,12 @@ package main
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
+	"strings"
 	"time"
 
 	"github.com/quorddb/quord/internal/cli/bench"
+	"github.com/quorddb/quord/test/workload"
 )
 
 // resp measures a server that speaks the Redis protocol with the load generator of `quord bench`.
@@ -14,8 +17,6 @@ type resp struct {
 	loads []load
 	addrs []string
 	then  []string // a command after each batch of SETs
-	// highest is the rate of the latest load SET P1.
-	highest float64
 }
 
 func (r *resp) Name() string  { return r.name }
@@ -27,49 +28,53 @@ func (r *resp) Fill(ctx context.Context, o options) error {
 		Addrs: r.addrs, Clients: o.connections, Pipeline: 16, MinSize: o.size, MaxSize: o.size, Keys: uint64(o.keys),
 		Prefill: true, Requests: 1,
 	})
-	if err == nil && o.collections {
-		err = r.fillCollections(ctx, o)
-	}
 	return err
 }
 
-// Prepare fills the lists from which elements are removed, because removing nothing would cost nothing.
-func (r *resp) Prepare(ctx context.Context, o options, l load) error {
-	if l.verb != "RPOP" {
-		return nil
-	}
-	return r.fillLists(ctx, o, "l", popsOfEach*3/2)
-}
+func (*resp) Prepare(context.Context, options, load) error { return nil }
 
 func (r *resp) Run(ctx context.Context, o options, l load) (measurement, error) {
-	if l.verb == "PUBLISH" {
-		return publish(ctx, r.addrs, o, l.pipeline)
-	}
-	if command, ok := commands[l.verb]; ok {
-		return r.runCommand(ctx, o, l, fields(command), nil)
-	}
+	report, err := r.run(ctx, r.config(o, l))
+	return measurementOf(&report), err
+}
+
+// config describes a load of GET or SET.
+func (r *resp) config(o options, l load) bench.Config {
 	c := bench.Config{
 		Addrs: r.addrs, Clients: o.connections, Pipeline: l.pipeline, Duration: o.duration, MinSize: o.size,
 		MaxSize: o.size, Keys: uint64(o.keys), Gets: 1,
 	}
-	switch l.verb {
-	case "GET":
-	case sessionGet:
-		c.Level = "session"
-	default:
-		c.Gets, c.Sets, c.Transactions = 0, 1, l.verb == "MULTI"
-	}
 	if l.verb == "SET" {
-		c.Then = r.then
+		c.Gets, c.Sets, c.Then = 0, 1, r.then
 	}
-	if l.verb == halfSpeed {
-		c.Rate = r.highest / 2
+	return c
+}
+
+// fill executes a command with random keys.
+func (r *resp) fill(ctx context.Context, o options, command string, keys uint64, pipeline int, requests int64) error {
+	_, err := r.run(ctx, bench.Config{
+		Addrs: r.addrs, Clients: o.connections, Pipeline: pipeline, Requests: requests, MinSize: o.size, MaxSize: o.size, Keys: keys, Command: strings.Fields(command),
+	})
+	return err
+}
+
+// fillRandomly stores random values of a size under numbered names.
+func (r *resp) fillRandomly(ctx context.Context, count int, names string, size int) error {
+	const together = 500
+	client, noise := workload.NewClient(r.addrs[0], 1), rand.NewChaCha8([32]byte{})
+	defer client.Close()
+	for first := 0; first < count; first += together {
+		command := []any{"MSET"}
+		for i := first; i < min(first+together, count); i++ {
+			value := make([]byte, size)
+			_, _ = noise.Read(value) // never fails
+			command = append(command, fmt.Sprintf(names, i), value)
+		}
+		if err := client.Do(ctx, command...).Err(); err != nil {
+			return err
+		}
 	}
-	report, err := r.run(ctx, c)
-	if l == (load{"SET", 1}) {
-		r.highest = report.PerSecond
-	}
-	return measurementOf(&report), err
+	return nil
 }
 
 func measurementOf(r *bench.Report) measurement {

@@ -27,18 +27,17 @@ var (
 	anyKeys, oneTag = load{"SET", 16}, load{"SET with one tag in a pipeline", 16}
 
 	shardedLoads = []load{anyKeys, oneTag}
-	shardedGoals = map[load]float64{anyKeys: 1.2}
 )
 
 func shardedSystems(o options) []system {
 	q := &quord{resp: resp{name: quordSixteen, loads: shardedLoads}, nodes: 3, flags: []string{"--tablets", "16"}}
-	v := &valkeyCluster{redisServer{resp: resp{name: valkeyShards, loads: shardedLoads}, work: o.work, installed: valkeyProgram}}
+	v := &valkeyCluster{redisServer{resp: resp{name: valkeyShards, loads: shardedLoads}, work: o.work}}
 	return []system{driven{q, &q.resp, shardedSets{}}, driven{v, &v.resp, shardedSets{divides: true}}}
 }
 
 func writeSharded(out io.Writer, o options, r *results) {
 	fmt.Fprintf(out, "%s. Values of %d B, %d keys, %d clients, %s a measurement, median of %d.\n\n", machine(), o.size, o.keys, o.connections, o.duration, o.rounds)
-	writeShares(out, r, quordSixteen, valkeyShards, shardedLoads, func(l load) float64 { return shardedGoals[l] })
+	writeShares(out, r, quordSixteen, valkeyShards, shardedLoads)
 }
 
 // shardedSets is the driver of the group. Unless it divides pipelines, each client uses one node.

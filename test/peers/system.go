@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -17,15 +16,9 @@ import (
 
 // load is one kind of workload.
 type load struct {
-	verb     string // GET, sessionGet, SET, halfSpeed, PUBLISH, MULTI (a transaction of SETs), or one of commands
+	verb     string // GET or SET, unless the group has a driver
 	pipeline int
 }
-
-// halfSpeed is an open loop of SETs with half of the highest rate.
-const halfSpeed = "SET at half speed"
-
-// sessionGet reads from the replica on the client's node.
-const sessionGet = "GET at the level session"
 
 func (l load) String() string { return fmt.Sprintf("%s P%d", l.verb, l.pipeline) }
 
@@ -40,11 +33,9 @@ type measurement struct {
 	gap            gap           // after a kill; only of the groups failover and release
 	passes         int           // how many such runs make up the measurement, if more than one
 	grown          grown         // only of the group growth
-	copy           copyTimes     // only of the group copies
 	verbCPU        time.Duration // of the command; only of the group archive
-	offAndOn       [2]float64    // like cpu, for each node; only of the group history
-	rows           []limit       // only of the group distance
-	changes        changes       // only of the groups changes and hash
+	rows           []finding     // only of the group distance
+	changes        changes       // only of the group changes
 }
 
 // system is a database that is measured, with one or several processes.
@@ -65,30 +56,7 @@ const (
 	quordOne   = "Quord, 1 node"
 	quordThree = "Quord, 3 nodes"
 	quordMany  = "Quord, 3 nodes, 64 tablets"
-	redisSync  = "Redis, appendfsync always"
-	redisPlain = "Redis, in memory"
-	redisThree = "Redis, 2 replicas, WAIT 1 after each batch"
-	etcdThree  = "etcd, 3 nodes"
 )
-
-// systems returns the systems in the order in which they are measured.
-func systems(work string, onlyCollections bool) []system {
-	every := []load{{"GET", 1}, {"GET", 16}, {"SET", 1}, {"SET", 16}, {"SET", 4}, {"MULTI", 4}, {"PUBLISH", 1}}
-	if onlyCollections {
-		return []system{
-			&quord{resp: resp{name: quordOne, loads: collections(true)}, nodes: 1},
-			&redisServer{resp: resp{name: redisSync, loads: collections(false)}, work: work, flags: syncedLog},
-		}
-	}
-	return []system{
-		&quord{resp: resp{name: quordOne, loads: every}, nodes: 1},
-		&redisServer{resp: resp{name: redisSync, loads: every}, work: work, flags: syncedLog},
-		&redisServer{resp: resp{name: redisPlain, loads: every}, work: work, flags: []string{"--appendonly", "no"}},
-		&quord{resp: resp{name: quordThree, loads: append(slices.Clone(every), load{halfSpeed, 1}, load{sessionGet, 1}, load{sessionGet, 16})}, nodes: 3},
-		&redisServer{resp: resp{name: redisThree, loads: []load{{"SET", 16}}, then: []string{"WAIT", "1", "0"}}, work: work, replicas: 2, flags: syncedLog},
-		&etcd{work: work},
-	}
-}
 
 // quord runs one or several `quord serve`, with default settings except for flags.
 type quord struct {
@@ -97,20 +65,17 @@ type quord struct {
 	flags     []string
 	release   string // the commit of an earlier release, or empty
 	syncDelay time.Duration
-	tags, env []string
-	in        string // see cluster.Config.In
+	env       []string
 	c         *cluster.Cluster
 }
 
 func (q *quord) Start(ctx context.Context, _ int) (err error) {
-	for _, tags := range [][]string{nil, q.tags} { // the time for the start does not include the builds of the verbs and the nodes
-		if _, err := cluster.Binary(tags...); err != nil {
-			return err
-		}
+	if _, err := cluster.Binary(); err != nil { // the time for the start does not include the build
+		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()
-	q.c, err = cluster.Start(ctx, cluster.Config{Nodes: q.nodes, Flags: q.flags, Release: q.release, SyncDelay: q.syncDelay, Tags: q.tags, Env: q.env, In: q.in})
+	q.c, err = cluster.Start(ctx, cluster.Config{Nodes: q.nodes, Flags: q.flags, Release: q.release, SyncDelay: q.syncDelay, Env: q.env})
 	if err != nil {
 		return err
 	}
@@ -122,20 +87,17 @@ func (q *quord) Stop() error { return q.c.Remove() }
 
 func (q *quord) PIDs() []int { return pidsOf(q.c.Nodes) }
 
-// redisServer runs Debian's redis-server, or a server that tools/conda.sh has installed.
+// redisServer runs the Valkey that tools/conda.sh has installed.
 type redisServer struct {
 	resp
 	work      string
 	flags     []string
-	installed string // its path in bin/tools
 	syncDelay time.Duration
 	// replicas is the number of replicas of the server.
 	replicas int
 	servers  []*cluster.Server // the primary first
 	dir      string            // holds the directories of the servers
 }
-
-const valkeyProgram, kvrocksProgram = "valkey/bin/valkey-server", "kvrocks/bin/kvrocks"
 
 func (r *redisServer) Start(ctx context.Context, _ int) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
@@ -162,18 +124,13 @@ func (r *redisServer) startOne(ctx context.Context) (string, error) {
 	if err := errors.Join(err1, err2, err3); err != nil {
 		return "", err
 	}
-	program := "redis-server"
-	if r.installed != "" {
-		program = filepath.Join(root, "bin", "tools", r.installed)
-		if _, err := os.Stat(program); err != nil {
-			return "", fmt.Errorf("%w; make bench installs it with micromamba", err)
-		}
+	program := filepath.Join(root, "bin", "tools", "valkey", "bin", "valkey-server")
+	if _, err := os.Stat(program); err != nil {
+		return "", fmt.Errorf("%w; make bench installs it with micromamba", err)
 	}
 	host, port, _ := strings.Cut(addr, ":")
 	command := append(cluster.WithSlowSyncs(r.syncDelay, program, "--bind", host, "--port", port, "--dir", dir), r.flags...)
-	if r.installed != kvrocksProgram {
-		command = append(command, "--save", "", "--repl-diskless-sync-delay", "0")
-	}
+	command = append(command, "--save", "", "--repl-diskless-sync-delay", "0")
 	if r.addrs == nil {
 		r.addrs = []string{addr}
 	} else {

@@ -15,18 +15,15 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/cli/bench"
 	"github.com/quorddb/quord/test/cluster"
 )
 
-// The group tablets measures work on the keys of several tablets, beside the same work on one tablet. Its goals are shares of one tablet
-// of the last release without a coordinator.
+// The group tablets measures work on the keys of several tablets, beside the same work on one tablet.
 
 const (
 	quordSixteen = "Quord, 3 nodes, 16 tablets"
 	quordWhole   = "Quord, 3 nodes, 1 tablet"
-	releaseOne   = format.VersionOfOne + ", 3 nodes, 1 tablet"
 )
 
 var (
@@ -37,21 +34,17 @@ var (
 	readTen     = load{"MGET of ten keys", 1}
 
 	tabletLoads = []load{jobQueue, hotKeys, hotKeysOnce, writeTen, readTen}
-	tabletGoals = map[load]float64{jobQueue: 0.35, hotKeys: 0.2, hotKeysOnce: 0.2, writeTen: 0.25, readTen: 0.3}
 )
 
 func tabletSystems(options) []system {
 	now := &quord{resp: resp{name: quordSixteen, loads: tabletLoads}, nodes: 3, flags: []string{"--tablets", "16"}}
 	whole := &quord{resp: resp{name: quordWhole, loads: tabletLoads}, nodes: 3, flags: []string{"--tablets", "1"}}
-	before := &quord{resp: resp{name: releaseOne, loads: tabletLoads}, nodes: 3, flags: []string{"--tablets", "1"}, release: format.VersionOfOne}
-	return []system{driven{now, &now.resp, acrossTablets{}}, driven{whole, &whole.resp, acrossTablets{}}, driven{before, &before.resp, acrossTablets{}}}
+	return []system{driven{now, &now.resp, acrossTablets{}}, driven{whole, &whole.resp, acrossTablets{}}}
 }
 
 func writeTablets(out io.Writer, o options, r *results) {
 	fmt.Fprintf(out, "%s. Values of %d B, %d keys, %d connections, %s a measurement, median of %d.\n\n", machine(), o.size, o.keys, o.connections, o.duration, o.rounds)
-	writeShares(out, r, quordSixteen, quordWhole, tabletLoads, func(load) float64 { return 0 })
-	fmt.Fprintln(out)
-	writeShares(out, r, quordSixteen, releaseOne, tabletLoads, func(l load) float64 { return tabletGoals[l] })
+	writeShares(out, r, quordSixteen, quordWhole, tabletLoads)
 }
 
 // acrossTablets is the driver of the group.
@@ -84,7 +77,7 @@ func (acrossTablets) run(ctx context.Context, o options, server *resp, l load) (
 	case hotKeysOnce:
 		return runHotKeys(ctx, server.addrs, 1, o.duration)
 	case readTen:
-		c.Command = fields("MGET" + strings.Repeat(" read:__rand_int__", 10))
+		c.Command = strings.Fields("MGET" + strings.Repeat(" read:__rand_int__", 10))
 		report, err := server.run(ctx, c)
 		return measurementOf(&report), err
 	}
@@ -92,7 +85,7 @@ func (acrossTablets) run(ctx context.Context, o options, server *resp, l load) (
 	var sum measurement
 	c.Duration /= 2
 	for _, command := range []string{"MSET" + strings.Repeat(" write:__rand_int__ v", 10), "DEL" + strings.Repeat(" write:__rand_int__", 10)} {
-		c.Command = fields(command)
+		c.Command = strings.Fields(command)
 		report, err := server.run(ctx, c)
 		if err != nil {
 			return sum, err

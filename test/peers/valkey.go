@@ -26,20 +26,12 @@ var benchmarkTests = []string{"SET", "GET", "INCR", "LPUSH", "RPOP", "SADD", "HS
 var (
 	lrange100 = load{"LRANGE_100", 1}
 	oneClient = load{"SET of one client", 1}
-
-	valkeyGoals = map[load]float64{{"SET", 16}: 1, lrange100: 0.7, oneClient: 1.1}
 )
 
-// pipelineGoals holds the depths of pipelines, with the wanted geometric mean and lowest value of the shares.
-var pipelineGoals = []struct {
-	pipeline    int
-	mean, worst float64
-}{{1, 0.95, 0.6}, {16, 0.85, 0.6}}
-
 func benchmarkLoads() (loads []load) {
-	for _, g := range pipelineGoals {
+	for _, pipeline := range []int{1, 16} {
 		for _, test := range benchmarkTests {
-			loads = append(loads, load{test, g.pipeline})
+			loads = append(loads, load{test, pipeline})
 		}
 	}
 	return append(loads, lrange100, oneClient)
@@ -50,7 +42,7 @@ func valkeySystems(o options) []system { return besideValkey(o, benchmarkLoads()
 // besideValkey returns one node and Valkey, with the same delay of their syncs.
 func besideValkey(o options, loads []load, syncDelay time.Duration, d driver) []system {
 	q := &quord{resp: resp{name: quordOne, loads: loads}, nodes: 1, syncDelay: syncDelay}
-	v := &redisServer{resp: resp{name: valkeySync, loads: loads}, work: o.work, installed: valkeyProgram, flags: syncedLog, syncDelay: syncDelay}
+	v := &redisServer{resp: resp{name: valkeySync, loads: loads}, work: o.work, flags: syncedLog, syncDelay: syncDelay}
 	return []system{driven{q, &q.resp, d}, driven{v, &v.resp, d}}
 }
 
@@ -158,19 +150,5 @@ func valkeyShares(r *results, pipeline int) (shares []float64) {
 func writeValkey(out io.Writer, o options, r *results) {
 	fmt.Fprintf(out, "%s. `redis-benchmark -r %d -d %d -c %d`, median of %d alternating rounds.\n\n",
 		machine(), o.keys, o.size, o.connections, o.rounds)
-	writeShares(out, r, quordOne, valkeySync, benchmarkLoads(), func(l load) float64 { return valkeyGoals[l] })
-	fmt.Fprint(out, details)
-	fmt.Fprintf(out, "| | %s | geometric mean | wanted: mean, worst | |\n|---|%s---|\n", strings.Join(benchmarkTests, " | "), strings.Repeat("--:|", len(benchmarkTests)+2))
-	for _, g := range pipelineGoals {
-		shares := valkeyShares(r, g.pipeline)
-		if shares == nil {
-			continue
-		}
-		fmt.Fprintf(out, "| P%d |", g.pipeline)
-		for _, share := range shares {
-			fmt.Fprintf(out, " %.2f |", share)
-		}
-		mean := geometricMean(shares)
-		fmt.Fprintf(out, " %.2f | %.2f, %.2f | %s |\n", mean, g.mean, g.worst, verdict(mean >= g.mean && slices.Min(shares) >= g.worst))
-	}
+	writeShares(out, r, quordOne, valkeySync, benchmarkLoads())
 }

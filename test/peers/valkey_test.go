@@ -19,7 +19,7 @@ func TestSharesOfValkey(t *testing.T) {
 	}
 	var table strings.Builder
 	writeValkey(&table, options{}, r)
-	for _, want := range []string{"| 1.00 | 0.95, 0.60 | reached |", "| 0.40 | 1.00 | 1.00 | 0.91 | 0.85, 0.60 | missed |", "| 1.00 | 0.70 | reached |"} {
+	for _, want := range []string{"| SET P1 | 100 (0.0) | 100 (0.0) | 1.00 |\n", "| SPOP P16 | 40 (0.0) | 100 (0.0) | 0.40 |\n"} {
 		if !strings.Contains(table.String(), want) {
 			t.Errorf("the table lacks %q:\n%s", want, &table)
 		}

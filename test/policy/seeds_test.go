@@ -18,7 +18,6 @@ var drawsProperties = []string{`"pgregory.net/rapid"`, `"` + module + `/internal
 var unseeded = []string{
 	"internal/base/freeport/freeport.go", // processes that run at the same time must try different ports
 	"test/chaos/main.go",                 // draws a seed if none is given, and prints it
-	"test/peers/etcd.go",                 // a benchmark, whose clients must not share a lock
 	"internal/storage/store/bench_test.go",
 }
 

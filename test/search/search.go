@@ -37,7 +37,7 @@ type options struct {
 func Bind(flags *flag.FlagSet) func(context.Context, io.Writer) error {
 	var o options
 	chosen := flags.String("parts", strings.Join(parts, ","), "the parts to measure, with commas")
-	sizes := flags.String("vectors", "10000,100000", "numbers of vectors on one node, with commas. The part three and the goals use the lowest")
+	sizes := flags.String("vectors", "10000,100000", "numbers of vectors on one node, with commas. The part three and the comparisons use the lowest")
 	flags.IntVar(&o.graph, "graph", 100_000, "the most vectors for which Redis builds its graph; a million take it over 20 minutes")
 	flags.IntVar(&o.passages, "passages", 20_000, "passages in the part text")
 	flags.IntVar(&o.rounds, "rounds", 3, "how often each server has its turn; the median counts")

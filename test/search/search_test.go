@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// A reader must see a missed goal as missed, and no figure for a measurement that was left out.
+// A reader must see each figure in its column, and no figure for a measurement that was left out.
 func TestTables(t *testing.T) {
 	r := results{
 		trials: []trial{{
@@ -14,19 +14,19 @@ func TestTables(t *testing.T) {
 			flat: finding{recall: 1}, hnsw: finding{0.996, cost{wall: 800, cpu: 700}},
 			graph: graph{write: cost{wall: 1000}, bytes: 1500, effort: 50, finding: finding{0.995, cost{wall: 500, cpu: 400}}},
 		}, {size: 10_000, nodes: 3, tablets: 16, flat: finding{recall: 1}, hnsw: finding{recall: 0.98}}},
-		rows: []row{{"SET", "without an index", 2.5, 2.5, atMost(asBefore)}},
+		rows: []row{{"SET", "without an index", 2.5, 2.5}},
 	}
 	var out strings.Builder
 	r.write(&out, options{})
 	for _, want := range []string{
-		"| HNSW query on 10000 vectors: us | 800 | VSIM with EF 50: 500 | 1.60 | at most 1.5 | missed |",
-		"| vectors written and searchable, a second | 20000 | VADD: 1000 | 20.00 | at least 3 | reached |",
-		"| 900 | vector set: 1500 | 0.60 | at most 0.8 | reached |",
-		"| SET | 2.5 | without an index: 2.5 | 1.00 | at most 1.05 | reached |",
-		"| figure | 10000 vectors | 10000 vectors, 3 nodes, 16 tablets | wanted | |",
-		"| FLAT: recall@10 | 1.0000 | 1.0000 | at least 1 | reached |",
-		"| HNSW: recall@10 | 0.9960 | 0.9800 | at least 0.99 | missed |",
-		"| Redis 8.8: VADD, a second | 1000 | | | |",
+		"| HNSW query on 10000 vectors: us | 800 | VSIM with EF 50: 500 | 1.60 |\n",
+		"| vectors written and searchable, a second | 20000 | VADD: 1000 | 20.00 |\n",
+		"| 900 | vector set: 1500 | 0.60 |\n",
+		"| SET | 2.5 | without an index: 2.5 | 1.00 |\n",
+		"| figure | 10000 vectors | 10000 vectors, 3 nodes, 16 tablets |\n",
+		"| FLAT: recall@10 | 1.0000 | 1.0000 |\n",
+		"| HNSW: recall@10 | 0.9960 | 0.9800 |\n",
+		"| Redis 8.8: VADD, a second | 1000 | |\n",
 	} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("no %q in\n%s", want, out.String())

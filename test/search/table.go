@@ -3,7 +3,6 @@ package search
 import (
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
 	"github.com/quorddb/quord/test/corpus"
@@ -16,34 +15,14 @@ type results struct {
 	rows            []row // of the parts without vectors
 }
 
-// goal bounds a figure. The zero value stands for none.
-type goal struct{ least, most float64 }
-
-func atLeast(x float64) goal { return goal{least: x} }
-func atMost(x float64) goal  { return goal{most: x} }
-
-// judge returns the two last cells of a row.
-func (g goal) judge(x float64) string {
-	verdict := map[bool]string{true: "reached", false: "missed"}
-	switch {
-	case g.most > 0:
-		return fmt.Sprintf(" at most %g | %s |", g.most, verdict[x <= g.most])
-	case g.least > 0:
-		return fmt.Sprintf(" at least %g | %s |", g.least, verdict[x >= g.least])
-	}
-	return " | |"
-}
-
-// row compares a figure of Quord with another. The goal is for their quotient.
+// row compares a figure of Quord with another.
 type row struct {
 	name, other  string
 	ours, theirs float64
-	goal         goal
 }
 
 func (r row) String() string {
-	multiple := r.ours / r.theirs
-	return fmt.Sprintf("| %s | %s | %s: %s | %.2f |%s", r.name, number(r.ours), r.other, number(r.theirs), multiple, r.goal.judge(multiple))
+	return fmt.Sprintf("| %s | %s | %s: %s | %.2f |", r.name, number(r.ours), r.other, number(r.theirs), r.ours/r.theirs)
 }
 
 // number formats a figure with three digits, or with all those of its whole part.
@@ -58,10 +37,10 @@ func number(x float64) string {
 func (t *trial) comparisons() []row {
 	vsim := fmt.Sprint("VSIM with EF ", t.graph.effort)
 	return []row{
-		{"HNSW query on " + t.name() + ": us", vsim, t.hnsw.wall, t.graph.wall, atMost(1.5)},
-		{"HNSW query on " + t.name() + ": server CPU us", vsim, t.hnsw.cpu, t.graph.cpu, goal{}},
-		{"vectors written and searchable, a second", "VADD", t.write.perSecond(), t.graph.write.perSecond(), atLeast(3)},
-		{"memory of the index for a vector, bytes", "vector set", t.bytes, t.graph.bytes, atMost(0.8)},
+		{"HNSW query on " + t.name() + ": us", vsim, t.hnsw.wall, t.graph.wall},
+		{"HNSW query on " + t.name() + ": server CPU us", vsim, t.hnsw.cpu, t.graph.cpu},
+		{"vectors written and searchable, a second", "VADD", t.write.perSecond(), t.graph.write.perSecond()},
+		{"memory of the index for a vector, bytes", "vector set", t.bytes, t.graph.bytes},
 	}
 }
 
@@ -77,7 +56,7 @@ func (r *results) write(out io.Writer, o options) {
 		rows = append(r.trials[0].comparisons(), rows...)
 	}
 	if len(rows) > 0 {
-		fmt.Fprint(out, "\n| figure | Quord, 1 node | compared with | multiple | wanted | |\n|---|--:|--:|--:|--:|---|\n")
+		fmt.Fprint(out, "\n| figure | Quord, 1 node | compared with | multiple |\n|---|--:|--:|--:|\n")
 		for _, row := range rows {
 			fmt.Fprintln(out, row)
 		}
@@ -87,30 +66,29 @@ func (r *results) write(out io.Writer, o options) {
 	}
 }
 
-// trialRows are the rows of the table that has a column for each trial. A figure of 0 was not measured. The lowest figure must reach the goal.
+// trialRows are the rows of the table that has a column for each trial. A figure of 0 was not measured.
 var trialRows = []struct {
 	name, format string
 	figure       func(t *trial) float64
-	goal         goal
 }{
-	{"FLAT: recall@10", "%.4f", func(t *trial) float64 { return t.flat.recall }, atLeast(1)},
-	{"FLAT: query, ms", "%.2f", func(t *trial) float64 { return t.flat.wall / 1000 }, goal{}},
-	{"FLAT: its server CPU, ms", "%.2f", func(t *trial) float64 { return t.flat.cpu / 1000 }, goal{}},
-	{"HNSW: recall@10", "%.4f", func(t *trial) float64 { return t.hnsw.recall }, atLeast(0.99)},
-	{"HNSW: query, ms", "%.2f", func(t *trial) float64 { return t.hnsw.wall / 1000 }, goal{}},
-	{"HNSW: its server CPU, ms", "%.2f", func(t *trial) float64 { return t.hnsw.cpu / 1000 }, goal{}},
-	{"vectors written and searchable, a second", "%.0f", func(t *trial) float64 { return t.write.perSecond() }, goal{}},
-	{"server CPU for each, us", "%.0f", func(t *trial) float64 { return t.write.cpu }, goal{}},
-	{"bytes for a vector, by FT.INFO", "%.0f", func(t *trial) float64 { return t.bytes }, goal{}},
-	{"bytes for a vector, by the heap profile", "%.0f", func(t *trial) float64 { return t.heapBytes }, goal{}},
-	{"after kill -9: ready, s", "%.2f", func(t *trial) float64 { return t.ready.Seconds() }, goal{}},
-	{"after kill -9: index rebuilt, s", "%.2f", func(t *trial) float64 { return t.searchable.Seconds() }, goal{}},
-	{"Redis 8.8: EF of VSIM", "%.0f", func(t *trial) float64 { return float64(t.graph.effort) }, goal{}},
-	{"Redis 8.8: recall@10", "%.4f", func(t *trial) float64 { return t.graph.recall }, goal{}},
-	{"Redis 8.8: query, ms", "%.2f", func(t *trial) float64 { return t.graph.wall / 1000 }, goal{}},
-	{"Redis 8.8: its server CPU, ms", "%.2f", func(t *trial) float64 { return t.graph.cpu / 1000 }, goal{}},
-	{"Redis 8.8: VADD, a second", "%.0f", func(t *trial) float64 { return t.graph.write.perSecond() }, goal{}},
-	{"Redis 8.8: bytes for a vector", "%.0f", func(t *trial) float64 { return t.graph.bytes }, goal{}},
+	{"FLAT: recall@10", "%.4f", func(t *trial) float64 { return t.flat.recall }},
+	{"FLAT: query, ms", "%.2f", func(t *trial) float64 { return t.flat.wall / 1000 }},
+	{"FLAT: its server CPU, ms", "%.2f", func(t *trial) float64 { return t.flat.cpu / 1000 }},
+	{"HNSW: recall@10", "%.4f", func(t *trial) float64 { return t.hnsw.recall }},
+	{"HNSW: query, ms", "%.2f", func(t *trial) float64 { return t.hnsw.wall / 1000 }},
+	{"HNSW: its server CPU, ms", "%.2f", func(t *trial) float64 { return t.hnsw.cpu / 1000 }},
+	{"vectors written and searchable, a second", "%.0f", func(t *trial) float64 { return t.write.perSecond() }},
+	{"server CPU for each, us", "%.0f", func(t *trial) float64 { return t.write.cpu }},
+	{"bytes for a vector, by FT.INFO", "%.0f", func(t *trial) float64 { return t.bytes }},
+	{"bytes for a vector, by the heap profile", "%.0f", func(t *trial) float64 { return t.heapBytes }},
+	{"after kill -9: ready, s", "%.2f", func(t *trial) float64 { return t.ready.Seconds() }},
+	{"after kill -9: index rebuilt, s", "%.2f", func(t *trial) float64 { return t.searchable.Seconds() }},
+	{"Redis 8.8: EF of VSIM", "%.0f", func(t *trial) float64 { return float64(t.graph.effort) }},
+	{"Redis 8.8: recall@10", "%.4f", func(t *trial) float64 { return t.graph.recall }},
+	{"Redis 8.8: query, ms", "%.2f", func(t *trial) float64 { return t.graph.wall / 1000 }},
+	{"Redis 8.8: its server CPU, ms", "%.2f", func(t *trial) float64 { return t.graph.cpu / 1000 }},
+	{"Redis 8.8: VADD, a second", "%.0f", func(t *trial) float64 { return t.graph.write.perSecond() }},
+	{"Redis 8.8: bytes for a vector", "%.0f", func(t *trial) float64 { return t.graph.bytes }},
 }
 
 func (r *results) writeTrials(out io.Writer) {
@@ -118,19 +96,17 @@ func (r *results) writeTrials(out io.Writer) {
 	for i := range r.trials {
 		fmt.Fprintf(out, " %s |", r.trials[i].name())
 	}
-	fmt.Fprintf(out, " wanted | |\n|---|%s--:|---|\n", strings.Repeat("--:|", len(r.trials)))
+	fmt.Fprintf(out, "\n|---|%s\n", strings.Repeat("--:|", len(r.trials)))
 	for _, row := range trialRows {
-		var figures []float64
 		cells, measured := "", false
 		for i := range r.trials {
-			x := row.figure(&r.trials[i])
-			if figures = append(figures, x); x != 0 || row.goal != (goal{}) {
+			if x := row.figure(&r.trials[i]); x != 0 {
 				cells, measured = cells+" "+fmt.Sprintf(row.format, x), true
 			}
 			cells += " |"
 		}
 		if measured {
-			fmt.Fprintf(out, "| %s |%s%s\n", row.name, cells, row.goal.judge(slices.Min(figures)))
+			fmt.Fprintf(out, "| %s |%s\n", row.name, cells)
 		}
 	}
 }

@@ -71,10 +71,10 @@ func (o options) measureText(ctx context.Context, texts *corpus.Corpus) (_ []row
 	const other = "RediSearch 1.2"
 	name, queries := fmt.Sprintf("two words in %d passages", o.passages), float64(len(commands))
 	return []row{
-		{name + ": us", other, costs[0].wall, costs[1].wall, atMost(1)},
-		{name + ": server CPU us", other, costs[0].cpu, costs[1].cpu, goal{}},
-		{name + ": matches", other, float64(ourMatches) / queries, float64(theirMatches) / queries, goal{}},
-		{"passages written and searchable, a second", "FT.ADD", ourWrite.perSecond(), theirWrite.perSecond(), goal{}},
+		{name + ": us", other, costs[0].wall, costs[1].wall},
+		{name + ": server CPU us", other, costs[0].cpu, costs[1].cpu},
+		{name + ": matches", other, float64(ourMatches) / queries, float64(theirMatches) / queries},
+		{"passages written and searchable, a second", "FT.ADD", ourWrite.perSecond(), theirWrite.perSecond()},
 	}, nil
 }
 

@@ -15,9 +15,6 @@ import (
 // outsideKeys is the number of strings, and of hashes, outside of the index.
 const outsideKeys = 20_000
 
-// asBefore is the highest multiple of a cost that counts as unchanged. It allows for the noise between turns.
-const asBefore = 1.05
-
 // measureOutside compares the writes of keys outside of an index with those on a node without any. One node takes both turns, so that
 // both find the same data.
 func (o options) measureOutside(ctx context.Context) (rows []row, err error) {
@@ -41,7 +38,7 @@ func (o options) measureOutside(ctx context.Context) (rows []row, err error) {
 			}
 		}
 		name := fmt.Sprintf("%s P%d outside of an index: server CPU us", strings.Fields(command)[0], pipeline)
-		rows = append(rows, row{name, "without an index", median(turns[true]).cpu, median(turns[false]).cpu, atMost(asBefore)})
+		rows = append(rows, row{name, "without an index", median(turns[true]).cpu, median(turns[false]).cpu})
 	}
 	return rows, nil
 }
@@ -96,7 +93,7 @@ func (o options) measureJSON(ctx context.Context) (_ []row, err error) {
 	}
 	name := fmt.Sprintf("JSON.SET of an embedding of %.0f kB", float64(bytes)/(2*keys)/1000)
 	return []row{
-		{name + ": us", "SET", costs[0].wall, costs[1].wall, goal{}},
-		{name + ": server CPU us", "SET", costs[0].cpu, costs[1].cpu, goal{}},
+		{name + ": us", "SET", costs[0].wall, costs[1].wall},
+		{name + ": server CPU us", "SET", costs[0].cpu, costs[1].cpu},
 	}, nil
 }

@@ -87,8 +87,6 @@ func BenchmarkJSON(b *testing.B) {
 				first += run(b, pair.first, pipelines, depth)
 				second += run(b, pair.second, pipelines, depth)
 			}
-			micros := func(ns int64) float64 { return float64(ns) / float64(b.N*pipelines*depth) / 1e3 }
-			b.Attr("row", fmt.Sprintf("| %s | %.1f; %.1f |", strings.ReplaceAll(pair.name, ",", "; "), micros(first), micros(second)))
 			b.ReportMetric(float64(first)/float64(b.N*pipelines*depth), "first-ns")
 			b.ReportMetric(float64(second)/float64(b.N*pipelines*depth), "second-ns")
 			b.ReportMetric(float64(second)/float64(first), "times")
