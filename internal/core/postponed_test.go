@@ -40,3 +40,22 @@ func TestRenewedKeysAreNotEvictedForTheirEntries(t *testing.T) {
 		t.Errorf("%d of %d sessions are left, among %d keys", w.existing("session", sessions), sessions, keys)
 	}
 }
+
+// Low disks refuse the writes of clients, but not the moves of early entries. Otherwise the sessions would never free their space.
+func TestRenewedKeysExpireOnLowDisks(t *testing.T) {
+	const sessions = 300
+	w := newLowRing(t, 1)
+	w.load("session", sessions, "EX", "5")
+	w.load("session", sessions, "EX", "20")
+	for _, n := range w.nodes {
+		setDiskFree(n, testMinFree-1)
+	}
+	w.run(10 * time.Second)
+	if keys, _ := w.data(); keys != sessions {
+		t.Errorf("%d sessions are left when their entries have fallen due, want %d", keys, sessions)
+	}
+	w.until(20*time.Second, "the removal of all sessions", func() bool {
+		keys, _ := w.data()
+		return keys == 0
+	})
+}

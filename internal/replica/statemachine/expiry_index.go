@@ -12,13 +12,16 @@ import (
 // falls due, the leader lists its key like an expired one, and the log entry moves it. So a key that is renewed all the time costs one move
 // in each period of its TTL.
 
+// maxEarlyBytes is the size of the largest record whose entry may be early, because the move of the entry writes the record again.
+const maxEarlyBytes = 1 << 10
+
 // updateIndex gives a key whose record r replaces old its entry in the index, and sets r.Indexed. The stored key is in v.key.
 func (v *writeView) updateIndex(key []byte, old, r *record.Record) {
 	before, due := old.IndexedAt(), r.DueAt()
 	r.Indexed = 0
 	switch {
 	case due == before:
-	case before > v.m.Time && due > before && v.Format().Has(format.PostponedExpiries):
+	case before > v.m.Time && due > before && r.Size() <= maxEarlyBytes && v.Format().Has(format.PostponedExpiries):
 		r.Indexed = before
 		if due != old.DueAt() { // the sweeps must keep up with the moves, too
 			v.m.Expiries.add(int(record.SlotOf(v.key)-v.data.first), due)

@@ -13,10 +13,11 @@ import (
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/backlog"
 	"pgregory.net/rapid"
 )
 
-// do applies a command at a time, and returns its reply.
+// at applies a command at a time, and returns its reply.
 func (p *part) at(now int64, command string) string {
 	c := words(strings.Fields(command)...)
 	return string(p.apply(Entry{Kind: Write, ID: RequestID{Number: p.index}, Time: now, Commands: []request.Command{c}}).Replies[0])
@@ -34,6 +35,9 @@ func (p *part) records(t rapid.TB) map[string]record.Record {
 			r, err := record.Decode(k, bytes.Clone(v))
 			if err != nil || r.IndexedAt() > r.DueAt() {
 				t.Fatalf("%q is due at %d, and has its entry at %d; %v", k, r.DueAt(), r.IndexedAt(), err)
+			}
+			if r.Indexed != 0 && r.Size() > maxEarlyBytes {
+				t.Fatalf("%q has %d bytes, which the move of its early entry would write again", k, r.Size())
 			}
 			if s, _, key, _ := record.ParseKey(k); r.DueAt() != 0 {
 				want = append(want, string(record.AppendExpiry(nil, db, s, r.IndexedAt(), key)))
@@ -55,12 +59,13 @@ func TestPostponedExpiriesChangeNothing(t *testing.T) {
 	forms := []string{
 		"SET KEY v PX LIFE", "SET KEY w KEEPTTL", "SET KEY v", "PEXPIRE KEY LIFE", "PEXPIRE KEY LIFE", "GETEX KEY PX LIFE", "PERSIST KEY",
 		"DEL KEY", "RENAME KEY OTHER", "COPY KEY OTHER REPLACE", "MOVE KEY 1", "_swap 0 1", "HSET KEY OTHER v", "APPEND KEY x",
-		"HSETEX KEY PX LIFE FIELDS 1 OTHER v", "HPEXPIRE KEY LIFE FIELDS 1 OTHER", "PTTL KEY",
+		"HSETEX KEY PX LIFE FIELDS 1 OTHER v", "HPEXPIRE KEY LIFE FIELDS 1 OTHER", "PTTL KEY", "APPEND KEY " + strings.Repeat("x", 600),
 	}
 	early := 0
 	rapid.Check(t, func(t *rapid.T) {
 		lazy, exact, now := newPart(t), newPart(t), int64(someTime)
-		exact.state.raised = format.PostponedExpiries.Since - 1
+		exact.state.raised, lazy.state.raised = format.PostponedExpiries.Since-1, format.PostponedExpiries.Since-1
+		raisedAt := rapid.IntRange(0, 10).Draw(t, "raised at")
 		key := rapid.SampledFrom([]string{"a", "b", "{a}c"})
 		compare := func() {
 			got, want := lazy.records(t), exact.records(t)
@@ -74,7 +79,10 @@ func TestPostponedExpiriesChangeNothing(t *testing.T) {
 				t.Fatalf("the records are %+v, want %+v; the sizes %v, want %v", got, want, lazy.state.Sizes, exact.state.Sizes)
 			}
 		}
-		for range rapid.IntRange(1, 80).Draw(t, "steps") {
+		for step := range rapid.IntRange(1, 80).Draw(t, "steps") {
+			if step == raisedAt {
+				lazy.state.raised = format.PostponedExpiries.Since
+			}
 			now += int64(rapid.IntRange(0, 3).Draw(t, "passes"))
 			switch rapid.IntRange(0, 9).Draw(t, "step") {
 			case 0:
@@ -119,9 +127,15 @@ func TestTheMoveOfAnEarlyEntryIsNoChange(t *testing.T) {
 	if counted := p.count(); counted.Bytes.Total() != sizes.Bytes.Total()*counted.Keys.Total() {
 		t.Errorf("a split counts %d bytes, and the tablet %d", counted.Bytes.Total(), sizes.Bytes.Total())
 	}
+	p.apply(Entry{Kind: SetHistory, Commands: []request.Command{request.NewCommand(backlog.Settings{ID: 1, Millis: 1 << 40, Bytes: backlog.MaxBytes}.Append(nil))}})
+	p.flush()
+	pairs := len(p.stored())
 	p.applier.changed, p.applier.Notify = func(c Change) { t.Errorf("clients are told of a change of %q", c.Key) }, ^eval.EventClasses(0)
 	r := p.apply(Entry{Kind: Expiry, Time: someTime + 100, Commands: KeyList{words("k")}})
 	after := slices.Collect(maps.Values(p.records(t)))[0]
+	if added := len(p.stored()) - pairs; added != 0 {
+		t.Errorf("the move adds %d pairs, as a change in the history would", added)
+	}
 	if before.Indexed != someTime+100 || after.IndexedAt() != someTime+103 {
 		t.Errorf("the entry moves from %d to %d ms, want from 100 to 103", before.Indexed-someTime, after.IndexedAt()-someTime)
 	}
