@@ -35,7 +35,7 @@ func (h *hiddenGarbage) due(data, tables, values, spare int64, quiet bool) bool 
 // uncover compacts all tables if they hide much garbage. Pebble then rewrites or deletes blob files.
 func (s *Store) uncover(ctx context.Context, quiet bool) error {
 	p := &s.space
-	if tables, values := s.storedBytes(); !s.separates() || !p.hidden.due(p.data, tables, values, p.room.spare(), quiet) {
+	if tables, values := s.storedBytes(); !s.separates() || !p.hidden.due(p.data.Load(), tables, values, p.room.spare(), quiet) {
 		return nil
 	}
 	if quiet {
@@ -47,7 +47,7 @@ func (s *Store) uncover(ctx context.Context, quiet bool) error {
 	err := s.compactTables(ctx, []byte{0}, []byte{0xff}, false)
 	// Also after an error: a damaged table would stop the next attempt too. Checkpoints may have added data meanwhile.
 	tables, values = s.storedBytes()
-	p.hidden.overhead = max(min(before, tables+values)-p.data, 0)
+	p.hidden.overhead = max(min(before, tables+values)-p.data.Load(), 0)
 	return err
 }
 

@@ -99,7 +99,7 @@ func (s *Store) sliceFits(lower, upper []byte, current bool) (bool, error) {
 			needs = min(needs, max(needs-truncated, live))
 		}
 		if !pinned && !s.space.uncounted {
-			needs = min(needs, s.space.data+live)
+			needs = min(needs, s.space.data.Load()+live)
 		} else if needs > usable {
 			s.space.awaitsCount = true
 		}

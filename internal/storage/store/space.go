@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -37,15 +38,15 @@ type space struct {
 
 	room        room // for any goroutine
 	hidden      hiddenGarbage
-	data        int64  // the size of the data at the last call
-	awaited     int64  // the least room that a postponed step needs, or 0
-	journaled   uint64 // written by the journal, at the last compaction
-	peak        int64  // the largest size of the data since the last compaction
-	compacted   int64  // the size of the tables after it
-	written     uint64 // by the journal, at the last call
-	waited      int    // number of calls in a row that have found a compaction due
-	uncounted   bool   // see SetUncounted
-	awaitsCount bool   // a postponed step may fit once no data is uncounted, and no snapshot is open
+	data        atomic.Int64 // the size of the data at the last call; for any goroutine
+	awaited     int64        // the least room that a postponed step needs, or 0
+	journaled   uint64       // written by the journal, at the last compaction
+	peak        int64        // the largest size of the data since the last compaction
+	compacted   int64        // the size of the tables after it
+	written     uint64       // by the journal, at the last call
+	waited      int          // number of calls in a row that have found a compaction due
+	uncounted   bool         // see SetUncounted
+	awaitsCount bool         // a postponed step may fit once no data is uncounted, and no snapshot is open
 }
 
 // due reports whether a compaction is worth its cost now.
@@ -134,7 +135,8 @@ func (s *Store) Tidy(ctx context.Context, data int64) error {
 // freeGarbage compacts all tables if that is due, if the disk needs it, or if a postponed step has room now.
 func (s *Store) freeGarbage(ctx context.Context, data int64, quiet, due bool) error {
 	p := &s.space
-	p.data, p.peak = data, max(p.peak, data)
+	p.data.Store(data)
+	p.peak = max(p.peak, data)
 	usable := s.measure()
 	low := p.room.spare() == 0
 	if low {
@@ -164,7 +166,7 @@ func (s *Store) mayHaveGarbage() bool {
 		return true
 	}
 	_, truncated := s.logBytes()
-	return int64(s.journal.Stats().Written-p.journaled)+p.peak-p.data+truncated >= p.room.floor.Load()/helpfulShare
+	return int64(s.journal.Stats().Written-p.journaled)+p.peak-p.data.Load()+truncated >= p.room.floor.Load()/helpfulShare
 }
 
 func (s *Store) trimJournal() error {

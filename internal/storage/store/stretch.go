@@ -19,7 +19,7 @@ func (s *Store) journalBytes() int64 { return max(s.cfg.CheckpointBytes, s.stret
 func (s *Store) stretch(room int64) {
 	resident := s.residents.Bytes()
 	bytes := min(resident/residentsPerJournal, maxJournalFactor*s.cfg.CheckpointBytes, s.space.room.spare()/journalsPerRoom)
-	if bytes <= s.cfg.CheckpointBytes || resident > room-room/4 {
+	if bytes <= s.cfg.CheckpointBytes || max(resident, s.space.data.Load()) > room-room/4 {
 		bytes = 0
 	} else if _, stored := s.hashedKinds(); stored > storedPerResident*resident {
 		bytes = 0
