@@ -458,7 +458,9 @@ func (r *run) endFaults() {
 	}
 	r.w.network.heal()
 	for _, m := range r.w.machines {
-		m.Memory().SetCapacity(0)
+		if d, ok := m.dir.disk.(memoryDisk); ok {
+			d.SetCapacity(0)
+		}
 		r.restart(m)
 		if m.proc != nil && m.proc.paused {
 			m.proc.wake()

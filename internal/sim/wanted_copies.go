@@ -28,7 +28,11 @@ func (w *World) disksWith(tablet uint32, value []byte) (n int) {
 	first := uint64(math.MaxUint64) // index of the entry
 	var starts []uint64             // of the logs without it
 	for _, m := range w.machines {
-		disk := m.Memory().Durable()
+		usual, ok := m.dir.disk.(memoryDisk)
+		if !ok { // only these tell what is durable
+			continue
+		}
+		disk := usual.Durable()
 		_ = disk.Groups(func(g kv.Group) error { // fn returns no error
 			if g.ID != tablet {
 				return nil

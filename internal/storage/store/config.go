@@ -106,7 +106,13 @@ func (c *Config) Validate() error {
 	return nil
 }
 
+// defaultHashed is nil, except in tests that make every key resident.
+var defaultHashed func(first byte) bool
+
 func (c *Config) setDefaults() {
+	if c.Hashed == nil {
+		c.Hashed = defaultHashed
+	}
 	if c.FS == nil {
 		c.FS = systemFS()
 	}

@@ -57,6 +57,7 @@ func churn(n int) (create, remove []kv.Op) {
 }
 
 func TestShortLivedKeysLeaveNothingBehind(t *testing.T) {
+	WithoutResidents(t)
 	s, write := openForDeletions(t)
 	create, remove := churn(3000)
 	write(create...)

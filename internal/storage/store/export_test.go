@@ -3,9 +3,25 @@ package store
 import (
 	"context"
 	"errors"
+	"flag"
 	"math"
 	"slices"
+	"testing"
 )
+
+func init() {
+	flag.BoolFunc("residents", "make every short pair resident, in all tests", func(string) error {
+		defaultHashed = func(byte) bool { return true }
+		return nil
+	})
+}
+
+// WithoutResidents overrides -residents for a test that looks into the memtables or the cache of values.
+func WithoutResidents(t *testing.T) {
+	before := defaultHashed
+	defaultHashed = nil
+	t.Cleanup(func() { defaultHashed = before })
+}
 
 // Checkpoint takes a checkpoint immediately.
 func (s *Store) Checkpoint() error { return s.checkpointNow() }

@@ -10,6 +10,7 @@ import (
 
 // Two new keys of one bucket wait unsorted, and one is deleted. If the bucket went with it, scans and checkpoints would lose the other.
 func TestAForgottenKeyLeavesItsNeighbour(t *testing.T) {
+	WithoutResidents(t)
 	s, write := openForDeletions(t)
 	write(kv.Op{Kind: kv.Set, Key: []byte("aaa1"), Value: []byte("v"), New: true}, kv.Op{Kind: kv.Set, Key: []byte("aaa2"), Value: []byte("v"), New: true})
 	write(kv.Op{Kind: kv.Delete, Key: []byte("aaa1")})
@@ -29,6 +30,7 @@ func TestAForgottenKeyLeavesItsNeighbour(t *testing.T) {
 
 // Short-lived keys come and go among many that wait for their buckets. No key is lost, and no empty bucket is left for scans to visit.
 func TestForgottenKeysLeaveNoBucketsBehind(t *testing.T) {
+	WithoutResidents(t)
 	s, write := openForDeletions(t)
 	key := func(bucket, i int) []byte {
 		return fmt.Appendf([]byte{'a', 0, byte(bucket * memtableShards)}, "%03d", i)
@@ -63,6 +65,7 @@ func TestForgottenKeysLeaveNoBucketsBehind(t *testing.T) {
 
 // The scrub of a busy store reads the keys in Pebble with their latest values, and does not sort the new keys of the memtable.
 func TestScanOldSortsNothing(t *testing.T) {
+	WithoutResidents(t)
 	s, write := openForDeletions(t)
 	set := func(key, value string) kv.Op { return kv.Op{Kind: kv.Set, Key: []byte(key), Value: []byte(value)} }
 	write(set("aaa", "old"), set("bbb", "old"), set("ccc", "old"), set("ddd", "old"), set("fff", "old"))

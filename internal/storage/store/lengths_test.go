@@ -66,6 +66,7 @@ func TestALengthStandsOnlyForAPlainValue(t *testing.T) {
 
 // With an old length, one replica would count other sizes than the others.
 func TestALengthEndsWithItsValue(t *testing.T) {
+	WithoutResidents(t)
 	key := []byte("plain")
 	for _, op := range []kv.Op{setOp("plain", "new"), {Kind: kv.Delete, Key: key}, {Kind: kv.DeleteRange, Key: key, Value: []byte("q")}} {
 		s, _ := newPlain(t, true)

@@ -22,6 +22,7 @@ func (s copied) load(generation byte) {
 // A restore would be slow if compactions rewrote its tables, or if the cache kept its values. Other keys are cached as ever, and no old
 // value is served.
 func TestALoadGoesToTheLastLevel(t *testing.T) {
+	WithoutResidents(t)
 	s := openCopied(t, vfs.NewMem())
 	w := headOf(1)
 	for _, op := range pairsOf(1) {
@@ -176,6 +177,7 @@ func TestALoadOverDamage(t *testing.T) {
 
 // The batch of a large checkpoint would hold all its changes a second time. Long values still take a batch, which can separate them.
 func TestALargeCheckpointOfShortValuesIsIngested(t *testing.T) {
+	WithoutResidents(t)
 	for length, ingestions := range map[int]uint64{100: 1, minSeparatedValue: 0} {
 		s, err := Open(Config{Dir: "data", FS: vfs.NewMem(), MemTableBytes: minMemTableBytes})
 		if err != nil {

@@ -59,6 +59,7 @@ func TestManyKeysBeforeARange(t *testing.T) {
 // A large collection is deleted soon after its creation. All clients of the node wait for the Write, so it must not remove the
 // elements from memory one by one.
 func TestALargeRangeIsHidden(t *testing.T) {
+	WithoutResidents(t)
 	dir := t.TempDir()
 	s, err := Open(Config{Dir: dir})
 	if err != nil {
@@ -113,6 +114,7 @@ func TestALargeRangeIsHidden(t *testing.T) {
 // Short elements take five times as much memory as space in the journal. A client that writes millions of them must not use
 // up the memory of the node before a checkpoint begins.
 func TestMemoryTriggersCheckpoints(t *testing.T) {
+	WithoutResidents(t)
 	s, err := Open(Config{Dir: "data", FS: vfs.NewMem(), CheckpointBytes: 64 << 10})
 	if err != nil {
 		t.Fatal(err)
@@ -139,6 +141,7 @@ func TestMemoryTriggersCheckpoints(t *testing.T) {
 
 // A new key waits outside its bucket. Scans and deleted ranges must find it all the same, and must not have to sort many at once.
 func TestKeysThatWaitForTheirBucketAreFound(t *testing.T) {
+	WithoutResidents(t)
 	const keys = 2*maxUnsorted + 100
 	s, write := openForDeletions(t)
 	fill := func(prefix string) {

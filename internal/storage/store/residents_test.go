@@ -34,6 +34,9 @@ type residentModel struct {
 	state  map[string]string
 	// acknowledged holds the latest Write that has set or deleted each key.
 	acknowledged []atomic.Int64
+	// deleted holds the latest Write, ended or not, that leaves each key absent, and cleared the latest that deletes a range.
+	deleted [4000]atomic.Int64
+	cleared atomic.Int64
 }
 
 // No read, scan, snapshot or checkpoint shows a wrong value while residents are overwritten, deleted, split and evicted.
@@ -95,10 +98,16 @@ func (m *residentModel) run(writes int) {
 // readBeside reads a key during the Writes.
 func (m *residentModel) readBeside(k int) {
 	before := m.acknowledged[k].Load()
-	value, err := m.store.Get([]byte(hashedKey(k)))
-	var write int64
-	if _, bad := fmt.Sscanf(string(value), fmt.Sprint(k, " final %d"), &write); err == nil && (bad != nil || write < before) {
-		m.t.Errorf("key %d has the value %.30q after Write %d", k, value, before)
+	for _, reader := range []kv.Reader{m.store, &kv.View{Store: m.store, Version: m.store.Version()}} {
+		value, err := reader.Get([]byte(hashedKey(k)))
+		mayBeAbsent := max(m.deleted[k].Load(), m.cleared.Load()) >= before
+		if errors.Is(err, kv.ErrStaleVersion) || errors.Is(err, kv.ErrNotFound) && mayBeAbsent {
+			continue
+		}
+		var write int64
+		if _, bad := fmt.Sscanf(string(value), fmt.Sprint(k, " final %d"), &write); bad != nil || write < before {
+			m.t.Errorf("key %d has the value %.30q after Write %d; error %v", k, value, before, err)
+		}
 	}
 }
 
@@ -130,6 +139,12 @@ func (m *residentModel) write(number int64, sync bool) {
 			lower, upper := m.bound(), m.bound()
 			ops = append(ops, kv.Op{Kind: kv.DeleteRange, Key: []byte(lower), Value: []byte(upper)})
 			maps.DeleteFunc(m.state, func(k, _ string) bool { return k >= lower && k < upper })
+			m.cleared.Store(number)
+		}
+	}
+	for k := range last {
+		if _, exists := m.state[hashedKey(k)]; !exists {
+			m.deleted[k].Store(number)
 		}
 	}
 	applyAndWait(m.t, m.store, sync, ops...)
@@ -280,7 +295,14 @@ func TestTheJournalGrowsWhileTheResidentsFit(t *testing.T) {
 		}
 		return h.store.JournalLimit()
 	}
-	if few, many, tooMany := limitWith(1000), limitWith(10_000), limitWith(30_000); few != usual || many < 2*usual || tooMany != usual {
-		t.Errorf("the journal has up to %d, %d and %d bytes; usual are %d", few, many, tooMany, usual)
+	limitWithData := func(bytes int64) int64 { // as after a start, when only the written keys are resident
+		if err := h.store.Tidy(t.Context(), bytes); err != nil {
+			t.Fatal(err)
+		}
+		return limitWith(10_000)
+	}
+	few, many, notAll, all, tooMany := limitWith(1000), limitWith(10_000), limitWithData(5<<20), limitWithData(2<<20), limitWith(30_000)
+	if few != usual || many < 2*usual || notAll != usual || all < 2*usual || tooMany != usual {
+		t.Errorf("the journal has up to %d, %d, %d, %d and %d bytes; usual are %d", few, many, notAll, all, tooMany, usual)
 	}
 }

@@ -4,6 +4,7 @@ import "testing"
 
 // A session has to leave its loop before it waits for the disk, but not for the system's cache, which costs less than leaving.
 func TestASlowReadIsAnnounced(t *testing.T) {
+	WithoutResidents(t)
 	s := newFiltered(t)
 	s.add(1)
 	announced := false
