@@ -35,12 +35,16 @@ var soloGroups = []soloGroup{
 	{"families", "", families.bind},
 	{"idle", "", idle.Bind},
 	{"large", "benchmarks.md", breadth.BindLarge},
+	{"latency", "performance.md", bindLatency},
 	{"many", "scale.md", many.Bind},
 	{"scale", "scale.md", bindScale},
 	{"search", "performance-search.md", search.Bind},
 	{"walk", "", breadth.BindWalk},
 	{"workloads", "performance-collections.md", breadth.BindWorkloads},
 }
+
+// soloPictures draw the figures of some groups.
+var soloPictures = map[string]func(figures string) []byte{"large": largePicture, "latency": latencyPicture}
 
 // runSolo measures the group that the first word names, with the flags in the others. It shows the rows as they come.
 func runSolo(ctx context.Context, o options, root string, words []string) error {
@@ -68,8 +72,8 @@ func runSolo(ctx context.Context, o options, root string, words []string) error 
 		return err
 	}
 	err := store(o, root, g.name, g.page, figures.String())
-	if g.name == "large" {
-		err = errors.Join(err, storePicture(o, root, "large.svg", largePicture(figures.String())))
+	if draw, ok := soloPictures[g.name]; ok {
+		err = errors.Join(err, storePicture(o, root, g.name+".svg", draw(figures.String())))
 	}
 	return err
 }

@@ -110,8 +110,12 @@ func replicaSystems(o options) []system {
 	return []system{
 		&quord{resp: resp{name: quordThree, loads: replicaLoads}, nodes: 3},
 		&quord{resp: resp{name: quordMany, loads: []load{highestRate}}, nodes: 3, flags: []string{"--tablets", "64"}},
-		&redisServer{resp: resp{name: valkeyThree, loads: replicaLoads, then: []string{"WAIT", "1", "0"}}, work: o.work, replicas: 2, flags: syncedLog},
+		valkeyWithReplicas(o.work),
 	}
+}
+
+func valkeyWithReplicas(work string) *redisServer {
+	return &redisServer{resp: resp{name: valkeyThree, loads: replicaLoads, then: []string{"WAIT", "1", "0"}}, work: work, replicas: 2, flags: syncedLog}
 }
 
 var syncedLog = []string{"--appendonly", "yes", "--appendfsync", "always"}

@@ -108,6 +108,22 @@ func TestCommandsReplaceTheirWords(t *testing.T) {
 	}
 }
 
+// Redis answers a SET before the WAIT that follows it. A latency without the WAIT would leave out the replication.
+func TestLatencyIncludesThen(t *testing.T) {
+	const replication = 20 * time.Millisecond
+	s := newTestResponder(t)
+	s.answer = func(args []string) string {
+		if args[0] == "WAIT" {
+			<-time.After(replication) // the delay is the input of the test
+		}
+		return "+OK\r\n"
+	}
+	rep, err := Run(t.Context(), Config{Addrs: []string{s.addr}, Clients: 1, Requests: 3, Sets: 1, Then: []string{"WAIT", "1", "0"}})
+	if err != nil || rep.Sets != 3 || rep.Latency.Set.P50 < replication.Microseconds() {
+		t.Errorf("%+v, %v; want 3 SETs of at least %s", rep.Latency.Set, err, replication)
+	}
+}
+
 // Failed operations are counted by error code and do not improve the latencies.
 func TestErrorsAreCountedByCode(t *testing.T) {
 	s := newTestResponder(t)

@@ -47,6 +47,7 @@ type Config struct {
 	// digits, and __data__ for a value.
 	Command []string
 	// Then is a command that follows each batch. It does not count as an operation, but its errors are counted.
+	// The latency of the batch's operations lasts until its reply.
 	Then []string
 	// Level is the level of reads: each connection begins with QUORD.LEVEL. "" does not send it.
 	Level string

@@ -31,6 +31,8 @@ type worker struct {
 	work  *workload
 	batch []byte
 	ops   []op
+	// held has the histogram of each successful operation that waits for the reply to Then.
+	held []*hdrhistogram.Histogram
 
 	get, set                   *hdrhistogram.Histogram
 	misses, reconnects, unsent int64
@@ -163,6 +165,10 @@ func (w *worker) load(ctx context.Context) error {
 			answered++
 			w.note(w.ops[i], r, due)
 		})
+		for _, h := range w.held {
+			record(h, time.Since(due))
+		}
+		w.held = w.held[:0]
 		w.done.Add(int64(answered))
 		if err == nil || ctx.Err() != nil {
 			continue
@@ -246,12 +252,21 @@ func (w *worker) note(o op, r resp.Value, due time.Time) {
 		}
 		return
 	case o.set:
-		record(w.set, time.Since(due))
+		w.succeed(w.set, due)
 		return
 	case r.IsNull() && len(w.Command) == 0:
 		w.misses++
 	}
-	record(w.get, time.Since(due))
+	w.succeed(w.get, due)
+}
+
+// succeed records the latency of an operation in h, unless that lasts until the reply to Then.
+func (w *worker) succeed(h *hdrhistogram.Histogram, due time.Time) {
+	if len(w.Then) > 0 {
+		w.held = append(w.held, h)
+		return
+	}
+	record(h, time.Since(due))
 }
 
 // count adds n failures with this error code. Beyond maxCodes different codes, they count as OTHER.
