@@ -48,7 +48,7 @@ func TestResidentsAgreeWithAModel(t *testing.T) {
 				random: rand.New(rand.NewPCG(seed.Rand.Uint64(), uint64(i))), state: map[string]string{}, acknowledged: make([]atomic.Int64, 4000),
 			}
 			defer m.Close()
-			m.run(short.Choose(600, 3000))
+			m.run(short.Choose(3000, 600))
 			m.Crash(t)
 			m.check(m.store, m.state, "", "")
 		})
