@@ -14,15 +14,17 @@ PGO = $(if $(filter amd64v1 amd64v2,$(shell go env GOARCH)$(shell go env GOAMD64
 
 ARGS ?=
 
-# The stages of `make check` and `make soak` are targets of this file. The lists BESIDE hold those that do not depend on
-# real time: they run at the lowest priority while the others wait for elections and timeouts.
-CHECK_STAGES := race-live differential e2e examples
+# The stages of `make check`, `make soak` and `make release-check` are targets of this file. The lists BESIDE hold those that do not
+# depend on real time: they run at the lowest priority while the others wait for elections and timeouts.
+CHECK_STAGES := race-live live differential e2e examples
 CHECK_BESIDE := lint unit race-calm purego
-SOAK_STAGES := s3 copies failover regions watched story disks chaos upgrade portable aging packaged systemd podman kubernetes misses seeds mutants fuzz
-SOAK_BESIDE := race-long worlds power arm64 amd64v3 sim footprint cross
-SOAK_AFTER := short-day overload repeat
+SOAK_STAGES := copies chaos misses seeds fuzz
+SOAK_BESIDE := worlds power
+RELEASE_STAGES := s3 failover regions watched story disks upgrade portable aging packaged systemd podman kubernetes race-live-long mutants
+RELEASE_BESIDE := race-long fixed-worlds arm64 amd64v3 sim footprint cross
+RELEASE_AFTER := short-day overload repeat
 
-# The sizes of the stages of `make soak`. SEED is fresh unless it is given.
+# The sizes of the long stages. SEED is fresh unless it is given.
 ifndef SEED
 SEED := $(shell echo $$((RANDOM * 32768 + RANDOM + 1)))
 endif
@@ -30,7 +32,7 @@ export SEED
 # Some property tests fail if they see fewer than 100 cases.
 CHECKS ?= 100
 SEQUENCES ?= 4
-WORLDS ?= 30
+WORLDS ?= 10
 DRAWS ?= 70
 POWER_CUTS ?= 2000
 CHAOS_TIME ?= 150s
@@ -38,24 +40,29 @@ AGING_TIME ?= 20m
 SCALE ?= 2
 REPEATS ?= 2
 FUZZTIME ?= 10000x
-SOAK_TIMEOUT ?= 1h
+SOAK_TIMEOUT ?= 90m
 
 # Every stage runs its tests with GOTEST. tools/stages sets JSON, and learns from it which tests were skipped.
 # `make lint` runs go vet, so go test need not repeat it for each kind of build.
 # The compiler takes a fifth less time if it collects its garbage only at 1 GiB. That changes nothing in its output.
-GOTEST = go test -vet=off -toolexec 'env GOGC=off GOMEMLIMIT=1GiB' $(JSON)
+LARGE_HEAP := -toolexec 'env GOGC=off GOMEMLIMIT=1GiB'
+GOTEST = go test -vet=off $(LARGE_HEAP) $(JSON)
 
 # These stages work without cgo, as a release does. So they share the packages that `make run` or one of them has compiled.
 # With cgo, Pebble takes its memory from malloc. The race detector and `make soak` test that.
 # The compiler also saves time without data for debuggers, and without inlining in the tests' Redis client and the code that uses it.
 NOT_INLINED := github.com/redis/go-redis/... github.com/quorddb/quord/test/...
-QUICK_BUILDS := run stages short lint unit purego differential e2e examples
+QUICK_BUILDS := run stages short lint unit live purego differential e2e examples
 $(QUICK_BUILDS): export CGO_ENABLED = 0
 $(QUICK_BUILDS): export GOFLAGS += -gcflags=all=-dwarf=false $(foreach p,$(NOT_INLINED),'-gcflags=$p=-dwarf=false -l')
 
+RACE_BUILDS := race-live race-live-long race-calm race-long
+$(RACE_BUILDS): export CGO_ENABLED = 1
+$(RACE_BUILDS): export GOFLAGS += -gcflags=all=-dwarf=false
+
 .PHONY: help
 help: ## lists what can be done
-	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-12s %s\n", $$1, $$2}'
+	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-14s %s\n", $$1, $$2}'
 
 .PHONY: build
 build: lab ## builds bin/quord, bin/quordsim and bin/lab; the compiler's profile makes that take minutes
@@ -116,15 +123,21 @@ short: bin/short.work
 	exit $$failed
 
 .PHONY: check
-check: packages stages ## lint, the tests at full size, the race detector, real Redis and clients; up to an hour on two cores
+check: packages stages ## after make test: lint, the tests at full size, the race detector, real Redis and clients; half an hour on two cores
 	@bin/tools/stages -beside '$(CHECK_BESIDE)' $(CHECK_STAGES)
 
-.PHONY: soak
-soak: packages stages ## the long checks, with fresh seeds; several hours (some: make soak STAGES='chaos fuzz' SEED=7)
-	@echo "soak: SEED=$(SEED)"
-	@bin/tools/stages -strict $(or $(STAGES),-beside '$(SOAK_BESIDE)' -after '$(SOAK_AFTER)' $(SOAK_STAGES)) || \
-		{ echo "soak: a stage again with the same seeds: make soak SEED=$(SEED) STAGES=name"; exit 1; }
-	@echo "soak: passed with SEED=$(SEED)"
+.PHONY: soak release-check
+soak: ## the checks that fresh seeds can make fail; up to 90 minutes (any stages: make soak STAGES='chaos fuzz' SEED=7)
+release-check: ## once for a release: upgrades, packages, real places, mutants, other processors; several hours
+
+LONG_soak := -beside '$(SOAK_BESIDE)' $(SOAK_STAGES)
+LONG_release-check := -beside '$(RELEASE_BESIDE)' -after '$(RELEASE_AFTER)' $(RELEASE_STAGES)
+
+soak release-check: packages stages
+	@echo "$@: SEED=$(SEED)"
+	@bin/tools/stages -strict $(or $(STAGES),$(LONG_$@)) || \
+		{ echo "$@: a stage again with the same seeds: make $@ SEED=$(SEED) STAGES=name"; exit 1; }
+	@echo "$@: passed with SEED=$(SEED)"
 
 .PHONY: stages
 stages:
@@ -153,41 +166,66 @@ search-libraries:
 
 # Only these packages start goroutines (TestRaceDetectorWatchesEveryGoroutine). The race detector makes tests ten times as slow, and
 # would find nothing in the others, except where several goroutines read the core.
-CONCURRENT := ./cmd/... ./internal/cli/... ./internal/node/... ./internal/front/... ./internal/cluster/peer/... \
-	./internal/base/loop/... ./internal/storage/store/...
+CONCURRENT := ./cmd/quord ./internal/node/... ./internal/front/... ./internal/cluster/peer/... ./internal/base/loop/... \
+	./internal/cli/archive ./internal/cli/backup ./internal/cli/bench ./internal/cli/bucket ./internal/cli/client ./internal/cli/migrate \
+	./internal/cli/redisconf ./internal/cli/standalone ./internal/cli/standby ./internal/cli/target ./internal/storage/store/...
 
-.PHONY: unit
+# These packages of the module test start no nodes.
+CALM_TESTS := aging corpus day mutants peers portable search
+
+# `make test` has the short form of internal/sim, and `make release-check` the full one.
+.PHONY: unit fixed-worlds
 unit: ## unit tests of the packages without goroutines; fuzz targets run their corpora
-	$(GOTEST) -timeout 30m $$(go list ./... | grep -vxF "$$(go list $(CONCURRENT))")
+	$(GOTEST) -timeout 30m $$(go list ./... | grep -vxF "$$(go list $(CONCURRENT) ./internal/sim)")
 	$(GOTEST) -timeout 30m ./internal/sim -run '^TestWorlds$$' -seed 101 -seeds 5 # one world of each kind
 	cd tools && $(GOTEST) ./...
-	cd test && $(GOTEST) -count 1 ./portable ./policy
+	cd test && $(GOTEST) -count 1 $(addprefix ./,$(CALM_TESTS))
+
+fixed-worlds: ## all tests of the simulator at full size, with their fixed seeds
+	$(GOTEST) -timeout $(SOAK_TIMEOUT) ./internal/sim
 
 CALM := ./internal/storage/store/...
+LIVE := $(filter-out $(CALM),$(CONCURRENT))
 
-.PHONY: race race-live race-calm race-long
-race: race-live race-calm race-long ## unit tests of the packages with goroutines, under the race detector
+.PHONY: race live $(RACE_BUILDS)
+race: $(RACE_BUILDS) ## unit tests of the packages with goroutines, under the race detector
 
-# Elections and leases in real time need the processor: -p 1 runs one package at a time.
+# These are slow under the race detector. `make check` runs them without it, and those of SHORT_LIVE also in their short form with it.
+# `make release-check` runs them whole with it.
+SHORT_LIVE := TestPipelinesAnswerAsOneRedis|TestNoClientNoticesASplit|TestSearchWaitsForTheRebuild
+LONG_LIVE := $(SHORT_LIVE)|TestClientsThatReadAreServed|TestSessionsStayWithinTheirMemory|TestTheBoundOfKeysHasASetting
+WITH_LONG_LIVE := ./internal/front/server ./internal/node
+
+# Elections and leases in real time need the processor: -p 1 runs one package at a time. It would also compile on one core, so go build
+# comes first.
 race-live: packages valkey
-	CGO_ENABLED=1 $(GOTEST) -race -timeout 15m -p 1 $(filter-out $(CALM),$(CONCURRENT))
+	go build $(LARGE_HEAP) -race $(LIVE)
+	$(GOTEST) -race -timeout 15m -p 1 -skip '^($(LONG_LIVE))$$' $(LIVE)
+	$(GOTEST) -race -timeout 15m -p 1 -short -run '^($(SHORT_LIVE))$$' $(WITH_LONG_LIVE)
 
-# These are slow under the race detector. `make check` runs them without it, and `make soak` with it.
+live: packages valkey
+	$(GOTEST) -timeout 15m -p 1 -run '^($(LONG_LIVE))$$' $(WITH_LONG_LIVE)
+
+race-live-long: packages valkey
+	$(GOTEST) -race -timeout 30m -p 1 -run '^($(LONG_LIVE))$$' $(WITH_LONG_LIVE)
+
+# `make check` runs the tests of the store whole without the race detector, and in their short form with it, except for these.
+# `make release-check` runs them whole with it.
 LONG_RACES := TestKeysThatAreReadStay|TestSpaceReturns|TestTheNextOpenMendsADamagedTable|TestDamagedTableCanBeWrittenOver
 LONG_RACES := $(LONG_RACES)|TestLongReadsRunInTheBackground|TestPowerCutDuringReplay|TestPowerCutDuringAnIngestion
 LONG_RACES := $(LONG_RACES)|TestBothLookupsFindTheSame|TestUnreadableEndOfATable|TestTablesWithADamagedEnd
 LONG_RACES := $(LONG_RACES)|TestALowDiskFreesOverwrittenValues|TestALowDiskFreesATruncatedLog|TestDeletedCollectionsLeaveLittleGarbage
-# These read beside writes, so `make check` runs their short form with it.
-SHORT_RACES := TestStore|TestFetchesLeaveNoOldValue|TestResidentsAgreeWithAModel
-LONG_RACES := $(LONG_RACES)|$(SHORT_RACES)
+LONG_RACES := $(LONG_RACES)|TestStore
 
+# Of TestStore, only the subtests whose names begin with Readers read beside writes.
 race-calm:
-	CGO_ENABLED=1 $(GOTEST) -race -timeout 30m -run 'Read|Lease' -skip '^($(LONG_RACES))$$' ./internal/core
-	CGO_ENABLED=1 $(GOTEST) -race -timeout 30m -skip '^($(LONG_RACES))$$' $(CALM)
-	CGO_ENABLED=1 $(GOTEST) -race -timeout 30m -short -run '^($(SHORT_RACES))$$' $(CALM)
+	$(GOTEST) -race -timeout 30m -run 'Read|Lease' -skip '^($(LONG_RACES))$$' ./internal/core
+	$(GOTEST) -race -timeout 30m -short -skip '^($(LONG_RACES))$$' $(CALM)
+	$(GOTEST) -race -timeout 30m -short -run '^TestStore$$//^Readers' ./internal/storage/store
 
 race-long:
-	CGO_ENABLED=1 $(GOTEST) -race -timeout 30m -run '^($(LONG_RACES))$$' ./internal/core $(CALM)
+	$(GOTEST) -race -timeout $(SOAK_TIMEOUT) -run '^($(LONG_RACES))$$' ./internal/core
+	$(GOTEST) -race -timeout $(SOAK_TIMEOUT) $(CALM)
 
 # Without cgo Pebble takes its memory from the Go heap: another allocator, another program.
 .PHONY: purego
@@ -207,15 +245,15 @@ sim-full: lab ## the papers' figures at full size into doc/figures/, with their 
 differential: packages valkey ## the same commands for Quord, Redis and Valkey
 	cd test && $(GOTEST) -count 1 -timeout 15m ./differential
 
-# The tests of test/e2e mostly wait, so E2E_PARALLEL of them run at a time. The main job runs alone.
+# The tests of test/e2e mostly wait, so E2E_PARALLEL of them run at a time. The main job runs alone. `make test` has smoke and policy.
 E2E_PARALLEL ?= 3
 
 .PHONY: e2e
 e2e: packages search-libraries ## end to end: real processes, real clients, kill -9
-	cd test && $(GOTEST) -count 1 -timeout 40m -p 1 -parallel $(E2E_PARALLEL) $$(go list ./... | grep -vE '/(differential|portable|policy)$$')
+	cd test && $(GOTEST) -count 1 -timeout 40m -p 1 -parallel $(E2E_PARALLEL) $$(go list ./... | grep -vx $(foreach p,differential smoke policy $(CALM_TESTS),-e '.*/$p'))
 
 # A test in real time may fail only on a fast machine, or only on a busy one. The race detector would hide the first kind.
-REPEATED_UNIT ?= $(filter-out $(CALM),$(CONCURRENT))
+REPEATED_UNIT ?= $(LIVE)
 REPEATED_E2E ?= ./e2e ./embedded ./readme
 REPEAT = $(GOTEST) -count $(REPEATS) -shuffle $(SEED) -timeout $(SOAK_TIMEOUT) -p 1 -parallel $(E2E_PARALLEL)
 

@@ -2,7 +2,7 @@
 # Installs a package of conda-forge into bin/tools/NAME, for a program that Debian lacks. Usage: conda.sh NAME VERSION PACKAGE [PIN...]
 # A PIN, such as python=3.12, chooses the version of a package that it depends on.
 # Without micromamba, or without the package, it prints a SKIP line for tools/stages and succeeds: `make check` then lists the
-# check as skipped, and `make soak` fails.
+# check as skipped, and `make soak` or `make release-check` fails.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 

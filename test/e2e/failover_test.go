@@ -14,7 +14,7 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// Applications with default settings go on after their node has died, by Sentinel and through HAProxy. `make soak` also checks
+// Applications with default settings go on after their node has died, by Sentinel and through HAProxy. `make failover` also checks
 // how soon, and adds job queues.
 func TestApplicationsSurviveTheDeathOfTheirNode(t *testing.T) {
 	t.Parallel()

@@ -1,4 +1,4 @@
-// Command stages runs the stages of `make test`, `make check` and `make soak`, and ends with a summary: the time of each stage, the
+// Command stages runs the stages of `make test`, `check`, `soak` and `release-check`, and ends with a summary: the time of each stage, the
 // slowest tests, everything that was skipped, and a last line "N passed, N failed, N skipped".
 //
 //	stages [-strict] [-brief] [-beside 'STAGE...'] [-after 'STAGE...'] STAGE...

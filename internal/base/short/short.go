@@ -1,7 +1,7 @@
 // Package short says what a test does under `go test -short`, which `make test` runs.
 //
 // Most tests run with fewer seeds or less data (Choose, First). A test skips only for one of the three reasons below, and
-// `make check` then runs it; `make soak` runs those of the lab.
+// `make check` then runs it; `make release-check` runs those of the lab and the simulator.
 package short
 
 import (
