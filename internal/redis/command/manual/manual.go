@@ -26,8 +26,8 @@ const ownGroup = "module"
 // section is a group of the command table, with its heading.
 type section struct{ group, title string }
 
-// typeSections are the groups of the types of values. Their commands do what Redis documents, so the page only names them.
-var typeSections = []section{
+// sections are the groups that Redis has too. Redis documents their commands, so the page only names them, with their differences.
+var sections = []section{
 	{"string", "Strings"},
 	{"hash", "Hashes"},
 	{"list", "Lists"},
@@ -42,10 +42,6 @@ var typeSections = []section{
 	{"cf", "Cuckoo filters"},
 	{"cms", "Count-min sketches"},
 	{"topk", "Top-k lists"},
-}
-
-// otherSections follow typeSections. The page describes each of their commands, because its meaning in a cluster is not obvious.
-var otherSections = []section{
 	{"search", "Search"},
 	{"generic", "Keys"},
 	{"transactions", "Transactions"},
@@ -54,19 +50,16 @@ var otherSections = []section{
 	{"connection", "Connections"},
 	{"server", "Servers"},
 	{"cluster", "Redis Cluster"},
-	{ownGroup, "Commands of Quord alone"},
 }
 
 // Page returns the text of doc/commands.md.
 func Page() string {
 	var b strings.Builder
 	b.WriteString(introduction)
-	for _, s := range typeSections {
+	for _, s := range sections {
 		writeNames(&b, s)
 	}
-	for _, s := range otherSections {
-		writeTable(&b, s)
-	}
+	writeOwn(&b)
 	b.WriteString("\n## Missing\n| commands of Redis 8 and Valkey 9.1 | reason |\n|---|---|\n")
 	for _, m := range missing {
 		fmt.Fprintf(&b, "| %s | %s |\n", shown(strings.Fields(m.commands)), m.reason)
@@ -110,14 +103,11 @@ func writeNames(b *strings.Builder, s section) {
 	}
 }
 
-// writeTable writes a row for each command of a section.
-func writeTable(b *strings.Builder, s section) {
-	fmt.Fprintf(b, "\n## %s\n| command | what it does | notes |\n|---|---|---|\n", s.title)
-	for _, c := range s.commands() {
-		name := shown([]string{c.FullName()})
-		if s.group == ownGroup {
-			name = strings.ReplaceAll("`"+strings.Join(forms(c), "`<br>`")+"`", "|", `\|`)
-		}
-		fmt.Fprintf(b, "| %s | %s | %s |\n", name, c.Summary, differences[c.FullName()])
+// writeOwn writes a row for each command that Redis lacks.
+func writeOwn(b *strings.Builder) {
+	b.WriteString("\n## Commands of Quord alone\n| command | what it does |\n|---|---|\n")
+	for _, c := range (section{group: ownGroup}).commands() {
+		syntax := strings.ReplaceAll("`"+strings.Join(forms(c), "`<br>`")+"`", "|", `\|`)
+		fmt.Fprintf(b, "| %s | %s |\n", syntax, strings.TrimSpace(c.Summary+" "+differences[c.FullName()]))
 	}
 }

@@ -70,9 +70,10 @@ func TestNotesConcernTheCommandsThatExist(t *testing.T) {
 			}
 		}
 	}
-	for _, s := range slices.Concat(typeSections, otherSections) {
+	for _, s := range sections {
 		delete(groups, s.group)
 	}
+	delete(groups, ownGroup)
 	if len(groups) > 0 {
 		t.Errorf("the page lacks the groups %v", groups)
 	}
