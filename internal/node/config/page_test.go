@@ -24,7 +24,11 @@ func table() string {
 		if s.def != "" {
 			def = "`" + s.def + "`"
 		}
-		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", name, s.usage, def, allowedValues(s))
+		values := allowedValues(s)
+		if s.kind == "bool" || strings.HasPrefix(values, "host:port, such as") || strings.HasSuffix(s.usage, values) { // the row tells them already
+			values = ""
+		}
+		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", name, s.usage, def, values)
 	}
 	return b.String() + "\n"
 }
