@@ -55,10 +55,12 @@ func (r *Record) age(v View) age {
 		return notNewer
 	case now.Time == then.Time && now.AppendOnly:
 		return unknown
-	case then.Time != 0 && now.Time > then.Time && !then.AppendOnly: // the commands of an append-only file are later than its time
+	case then.Time != 0 && now.Time > then.Time && (!then.AppendOnly || now.AppendOnly): // a dump may lack the commands after a base
 		return newer
 	case now.Time >= max(then.Time, r.Began):
 		return newer
+	case then.Time == 0 && then.AppendOnly && now.AppendOnly: // it may be the first rewrite
+		return unknown
 	}
 	return notNewer
 }

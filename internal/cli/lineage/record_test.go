@@ -83,23 +83,36 @@ func TestVerdicts(t *testing.T) {
 	}
 }
 
-// The time of an append-only file is that of its base. A dump from after that may still lack its later commands.
+// The time of an append-only file is that of its base. A dump from after that may still lack its later commands. A later base has
+// them, also if Redis has written it before a trial on a copy began.
 func TestADumpAfterAnAppendOnlyImport(t *testing.T) {
-	first := viewOf(File{}, File{Digest: "first"})
-	first.Data = Data{Digest: "first", Size: 10, Time: 100, AppendOnly: true}
-	stored, err := json.Marshal(New(first, 200))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for at, want := range map[int64]Verdict{199: Serve, 200: Import} {
+	const began = 200
+	for _, c := range []struct {
+		imported, later int64
+		appendOnly      bool
+		want            Verdict
+	}{
+		{100, began - 1, false, Serve},
+		{100, began, false, Import},
+		{100, 99, true, Serve},
+		{100, 101, true, Import},
+		{0, began - 1, true, Refuse},
+		{0, began, true, Import},
+	} {
+		first := viewOf(File{}, File{Digest: "first"})
+		first.Data = Data{Digest: "first", Size: 10, Time: c.imported, AppendOnly: true}
+		stored, err := json.Marshal(New(first, began))
+		if err != nil {
+			t.Fatal(err)
+		}
 		var r Record
 		if err := json.Unmarshal(stored, &r); err != nil {
 			t.Fatal(err)
 		}
 		v := viewOf(File{}, File{Digest: "later"})
-		v.Data = Data{Time: at, ByRedis: true}
-		if got := r.Decide(v, r.Start(v, Unwritten)); got != want {
-			t.Errorf("a dump of the time %d: got %d, want %d", at, got, want)
+		v.Data = Data{Time: c.later, AppendOnly: c.appendOnly, ByRedis: true}
+		if got := r.Decide(v, r.Start(v, Unwritten)); got != c.want {
+			t.Errorf("%+v: got %d", c, got)
 		}
 	}
 }

@@ -48,6 +48,7 @@ type world struct {
 	unclear  bool              // the files do not show what has happened to them
 	placed   map[string]string // the files that others have written since the latest import or save
 	own      map[string]string // the files after the latest import or save
+	early    int64             // 0, or a Unix time between the copy of the files for a trial and its start
 }
 
 var keyName = regexp.MustCompile(`key\d{4}`)
@@ -138,15 +139,19 @@ func (w *world) runRedis() {
 		return
 	}
 	w.note("Redis writes")
-	key := w.newKey()
-	snapshot := func(keys []string) string {
-		return rdbFile(keys, "redis-ver", "7.0.15", "ctime", fmt.Sprint(time.Now().Unix()))
+	key, at := w.newKey(), time.Now().Unix()
+	isEarly := w.early != 0 && !w.restored && w.random.IntN(2) == 0
+	if isEarly {
+		w.note("before the trial began")
+		at = w.early
 	}
+	w.early = 0
+	snapshot := func(keys []string) string { return rdbFile(keys, "redis-ver", "7.0.15", "ctime", fmt.Sprint(at)) }
 	if w.AppendOnly {
 		paths, _ := redisfile.Parts(w.at(w.manifest()))
 		base, increment := fmt.Sprintf("%s.%d.base.rdb", w.AOF, w.writes), fmt.Sprintf("%s.%d.incr.aof", w.AOF, w.writes)
 		switch {
-		case len(paths) == 0 || w.random.IntN(3) == 0: // a rewrite
+		case len(paths) == 0 || isEarly || w.random.IntN(3) == 0: // a rewrite
 			for _, path := range paths {
 				w.must(os.Remove(path))
 				delete(w.placed, filepath.Join(w.AOFDir, filepath.Base(path)))
@@ -224,6 +229,9 @@ func (w *world) open(files redisconf.Files) (imported bool, log string, _ error)
 		w.written, w.imported, w.old = false, d.source != "", false
 		w.agree()
 		w.unsaved = false
+		if w.imported {
+			w.early = time.Now().Unix() - 1
+		}
 	}
 	return d.source != "", lines.String(), nil
 }
@@ -231,6 +239,7 @@ func (w *world) open(files redisconf.Files) (imported bool, log string, _ error)
 // agree notes that the node has imported, replaced or dismissed all files.
 func (w *world) agree() {
 	w.placed, w.own, w.wentOn, w.restored, w.unclear = map[string]string{}, w.files(), false, false, false
+	w.early = 0
 }
 
 // start starts the node, and takes one of the ways out of a refusal. It returns false if there is none.
@@ -238,6 +247,7 @@ func (w *world) start() bool {
 	isFirst, before := w.read(nodeDir+"/node.key") == "", w.nodeKeys()
 	inFiles, whole := w.redisKeys()
 	was := *w
+	time.Sleep(2 * time.Second) // in virtual time, for early
 	imported, log, err := w.open(w.Files)
 	w.note(map[bool]string{false: "start", true: "refusal"}[err != nil])
 	switch touched := len(was.placed) > 0; {
@@ -409,7 +419,7 @@ func TestDrawnHistoriesOfBothServers(t *testing.T) {
 		})
 	}
 	t.Log(seen)
-	for _, event := range short.Choose([]string{"new import", "ignore the files", "delete the node", "kill in a save", "skipped save"}, []string{"refusal"}) {
+	for _, event := range short.Choose([]string{"new import", "ignore the files", "delete the node", "kill in a save", "skipped save", "before the trial began"}, []string{"refusal"}) {
 		if seen[event] == 0 {
 			t.Errorf("no history has the event %q", event)
 		}
