@@ -63,6 +63,17 @@ func TestChangingServersBackAndForth(t *testing.T) {
 	})
 }
 
+// After a trial that began before Redis had any file, the way back must leave the files of Redis alone.
+func TestTheWayBackFromAnEmptyTrial(t *testing.T) {
+	withRealRedis(t, func(f *fixture, args string) {
+		f.serve("redis-server"+args, "0", "DBSIZE")
+		f.serve(realRedis+args, "1", "INCR n")
+		f.env = []string{"QUORD_SAVE_AND_EXIT=true"}
+		f.run("redis-server"+args, 0, "nothing to save")
+		f.serve(realRedis+args, "1", "GET n")
+	})
+}
+
 // `quord serve` takes writes without telling, so its node must never count as a trial.
 func TestANodeThatHasServedIsNoTrial(t *testing.T) {
 	withRealRedis(t, func(f *fixture, args string) {

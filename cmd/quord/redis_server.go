@@ -160,7 +160,10 @@ func (a *app) runStandalone(ctx context.Context, s *redisconf.Settings, out io.W
 	removePID := func() {}
 	defer func() { removePID() }()
 	if s.SaveAndExit {
-		if err := saveAndExit(ctx, s.Node, dir, log); err != nil {
+		switch err := saveAndExit(ctx, s.Node, dir, log); {
+		case errors.Is(err, standalone.ErrFilesHaveAll):
+			log.Info(standalone.ErrFilesHaveAll.Error())
+		case err != nil:
 			return err
 		}
 		return checkImageDir(s)

@@ -44,9 +44,12 @@ type Dir struct {
 	overlaid, prepared bool
 
 	lineage lineage.Record
-	ownRuns []lineage.Run // those that had files after the latest change by this process
-	writes  writeMark
-	rename  func(from, to string) error // for the files of Redis; tests let it fail
+	// ownRuns had files, and ownLineage was the stored record, after the latest change by this process.
+	ownRuns    []lineage.Run
+	ownLineage []byte
+
+	writes writeMark
+	rename func(from, to string) error // for the files of Redis; tests let it fail
 }
 
 func newDir(path string, files redisconf.Files) *Dir {

@@ -63,7 +63,7 @@ func (d *Dir) planSave(job operator.Job) (p plan, _ error) {
 	if !job.Unasked {
 		return p, nil
 	}
-	if d.isOverlaidNow() {
+	if d.noticeOverlay() {
 		return p, fmt.Errorf("a copy was put over %s: to restore it, stop the server, remove that directory, and put the copy back again", d.Path)
 	}
 	const advice = "SAVE renames the files of Redis, and writes new ones"
@@ -109,7 +109,7 @@ func (d *Dir) publish(w draftWriter, mark string, job operator.Job, log *slog.Lo
 			return err
 		}
 		d.lineage.Wrote(d.look(), slices.Collect(maps.Keys(drafts)))
-		if d.isOverlaidNow() {
+		if d.noticeOverlay() {
 			return d.record(savedFile, mark)
 		}
 		return errors.Join(d.record(savedFile, mark), d.storeLineage())

@@ -1,11 +1,14 @@
 package standalone
 
 import (
+	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/quorddb/quord/internal/cli/redisconf"
 	"github.com/quorddb/quord/internal/front/operator"
@@ -54,36 +57,86 @@ func TestTheSaveOfAnEarlierReleaseIsKeptOnce(t *testing.T) {
 
 // An archive that is unpacked over a running node keeps its dump, stops the next start, and does not vouch for the node's writes.
 func TestAnArchiveOverARunningNode(t *testing.T) {
-	for _, asked := range []bool{false, true} {
+	for _, c := range []struct{ ofThisRun, saves, asked, killed bool }{
+		{saves: true},
+		{saves: true, asked: true},
+		{killed: true},
+		{ofThisRun: true},
+		{ofThisRun: true, saves: true, killed: true},
+		{ofThisRun: true, saves: true, asked: true},
+	} {
 		synctest.Test(t, func(t *testing.T) {
 			w, archive := savedWorld(t), map[string]string{}
+			if c.ofThisRun {
+				w.reopen()
+			}
 			names, err := fs.Glob(os.DirFS(w.path), nodeDir+"/*")
 			w.must(err)
 			for _, name := range append(names, w.RDB) {
 				archive[name] = w.read(name)
 			}
-			w.reopen()
+			if !c.ofThisRun {
+				w.reopen()
+			}
 			w.write("write", []string{w.newKey()})
 			w.save(operator.Job{}, -1)
 			for name, text := range archive {
 				w.put(name, text)
 			}
 			w.unclear = true
-			if saved := w.save(operator.Job{Unasked: !asked}, -1); saved != asked {
-				t.Errorf("asked: %t, saved: %t", asked, saved)
+			if c.saves && w.save(operator.Job{Unasked: !c.asked}, -1) != c.asked {
+				t.Errorf("%+v: want a save only if it is asked for", c)
 			}
-			if w.read(map[bool]string{false: w.RDB, true: w.RDB + keptSuffix}[asked]) != archive[w.RDB] {
-				t.Errorf("asked: %t, and the dump of the archive is lost", asked)
+			if w.read(map[bool]string{false: w.RDB, true: w.RDB + keptSuffix}[c.asked]) != archive[w.RDB] {
+				t.Errorf("%+v: the dump of the archive is lost", c)
 			}
-			w.node.Stopped()
+			if !c.killed {
+				w.node.Stopped()
+			}
 			w.kill()
 			if _, _, err := w.open(w.Files); err == nil || !strings.Contains(err.Error(), "a copy was put over it") {
-				t.Fatalf("asked: %t, and the start returns %v", asked, err)
+				t.Fatalf("%+v: the start returns %v", c, err)
 			}
 			w.Ignore = true
 			if w.reopen(); !w.node.Unsaved() {
 				t.Error("the node trusts the mark of the archive")
 			}
+			w.stop()
+			w.Ignore = false
+			w.reopen()
 		})
 	}
+}
+
+// The way back to Redis must not replace its data with the empty dump of a node.
+func TestAnEmptyNodeLeavesTheDataOfRedis(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := savedWorld(t)
+		leave := func(empty bool) error {
+			d, err := OpenDir(w.path, w.Files)
+			w.must(err)
+			defer d.Close()
+			return d.checkBeforeLeaving(func() bool { return empty })
+		}
+		dump := w.read(w.RDB)
+		w.reopen()
+		w.write("FLUSHALL", nil)
+		w.kill()
+		w.must(leave(true))
+
+		w.put(w.RDB, dump)
+		w.must(leave(false))
+		if err := leave(true); err == nil || !strings.Contains(err.Error(), "the node has no keys") {
+			t.Errorf("beside a dump that was put back: %v", err)
+		}
+
+		w.must(errors.Join(os.RemoveAll(w.at(nodeDir)), os.Remove(w.at(w.RDB))))
+		w.reopen()
+		w.kill()
+		w.must(leave(true))
+		w.put(w.RDB, rdbFile([]string{"key"}, "redis-ver", "7.0.15", "ctime", fmt.Sprint(time.Now().Unix())))
+		if err := leave(true); !errors.Is(err, ErrFilesHaveAll) {
+			t.Errorf("after a trial that began before the first save of Redis: %v", err)
+		}
+	})
 }

@@ -24,7 +24,7 @@ const (
 	retiredSuffix = ".before-import"
 )
 
-// ErrFilesHaveAll is returned by OpenDir instead of a new import, if the user goes back to Redis.
+// ErrFilesHaveAll is returned if the user goes back to Redis: by OpenDir instead of a new import, and by Leave for a node without keys.
 var ErrFilesHaveAll = errors.New("the files of Redis are newer than the node, which has taken no write, so there is nothing to save")
 
 // beginLineage stores the record and the mark of a node that does not exist yet.
@@ -36,10 +36,17 @@ func (d *Dir) beginLineage() error {
 // storeLineage stores the record if it has changed.
 func (d *Dir) storeLineage() error {
 	text, err := json.Marshal(d.lineage)
-	if stored, _ := os.ReadFile(filepath.Join(d.Path, lineageFile)); err != nil || slices.Equal(stored, text) { // a missing one differs
+	path := filepath.Join(d.Path, lineageFile)
+	d.ownLineage, _ = os.ReadFile(path) // a missing one differs
+	if err != nil || slices.Equal(d.ownLineage, text) {
 		return err
 	}
-	return d.record(lineageFile, string(text))
+	if err := d.record(lineageFile, string(text)); err != nil {
+		d.ownLineage, _ = os.ReadFile(path) // it may have either text
+		return err
+	}
+	d.ownLineage = text
+	return nil
 }
 
 // decide loads the record and the mark of an existing node, and returns the verdict on the present files.
@@ -48,6 +55,7 @@ func (d *Dir) decide() (lineage.View, lineage.Verdict, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return lineage.View{}, 0, err
 	}
+	d.ownLineage = text
 	if json.Unmarshal(text, &d.lineage) != nil {
 		d.lineage = lineage.Record{}
 	}
@@ -133,8 +141,7 @@ func (d *Dir) checkNewFiles(nodeIsEmpty func() bool, log *slog.Logger) error {
 		log.Warn("the state of the files of Redis cannot be recorded", "error", err)
 	}
 	if files := d.lineage.Refused(v); slices.ContainsFunc(files, d.redis.hasData) && nodeIsEmpty() {
-		return fmt.Errorf("the node has no keys, and data of Redis (%s) has arrived since its first start: delete %s to import the data, "+
-			"or move the data away", strings.Join(files, ", "), d.Path)
+		return d.emptyBeside(files)
 	}
 	if files := d.lineage.Beyond(v, lineage.Touched); len(files) > 0 {
 		log.Warn("files of Redis have appeared or changed since the first start, and are not loaded: `quord import FILE` adds their keys",
@@ -144,6 +151,27 @@ func (d *Dir) checkNewFiles(nodeIsEmpty func() bool, log *slog.Logger) error {
 			"files", files, "to_load_them_instead", "stop the server, and move "+d.Path+" away")
 	}
 	return nil
+}
+
+// emptyBeside returns the error for a node without keys beside files with data.
+func (d *Dir) emptyBeside(files []string) error {
+	return fmt.Errorf("the node has no keys, and data of Redis (%s) has arrived since its first start: delete %s to import the data, "+
+		"or move the data away", strings.Join(files, ", "), d.Path)
+}
+
+// checkBeforeLeaving keeps the last save of a node without keys from replacing the files beside which that node would not start.
+func (d *Dir) checkBeforeLeaving(nodeIsEmpty func() bool) error {
+	v, replaced := d.look(), d.redis.loadable()
+	d.lineage.Notice(v)
+	files := slices.DeleteFunc(d.lineage.Refused(v), func(name string) bool { return !slices.Contains(replaced, name) || !d.redis.hasData(name) })
+	switch {
+	case !d.lineage.Whole || len(files) == 0 || !nodeIsEmpty():
+		return nil
+	case d.writes.mark != lineage.Unwritten:
+		return d.emptyBeside(files)
+	}
+	_, err := d.redis.loaded()
+	return cmp.Or(err, ErrFilesHaveAll)
 }
 
 // warnOfNewerData is review for `quord serve` with the node in path, which imports nothing and is refused nothing new.

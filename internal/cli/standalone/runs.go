@@ -26,31 +26,43 @@ func (d *Dir) runs() (all []lineage.Run) {
 	return all
 }
 
+func (d *Dir) runPath(r lineage.Run) string {
+	return filepath.Join(d.Path, fmt.Sprintf(runFormat, r.Number, r.Key))
+}
+
 // nextRun stores the record with the next run, and only then replaces the file of the earlier one.
 func (d *Dir) nextRun() error {
-	path := func(r lineage.Run) string { return filepath.Join(d.Path, fmt.Sprintf(runFormat, r.Number, r.Key)) }
 	earlier := d.runs()
 	defer func() { d.ownRuns = d.runs() }()
 	next := d.lineage.NextRun(earlier)
 	if err := d.storeLineage(); err != nil {
 		return err
 	}
-	err := os.WriteFile(path(next), nil, 0o600)
+	err := os.WriteFile(d.runPath(next), nil, 0o600)
 	for _, r := range earlier {
-		err = errors.Join(err, os.Remove(path(r)))
+		err = errors.Join(err, os.Remove(d.runPath(r)))
 	}
 	return err
 }
 
-// isOverlaidNow reports whether a copy was put over the directory while the node runs. The record of the copy must then stay, so that the
-// next start notices it too.
-func (d *Dir) isOverlaidNow() bool {
-	return slices.ContainsFunc(d.runs(), func(r lineage.Run) bool { return !slices.Contains(d.ownRuns, r) })
+// noticeOverlay reports whether a copy was put over the directory while the node runs. The record of the copy must then stay, so that the
+// next start notices it too. A copy from this run differs only in its record, so it gets the file of a later run beside it.
+func (d *Dir) noticeOverlay() bool {
+	if slices.ContainsFunc(d.runs(), func(r lineage.Run) bool { return !slices.Contains(d.ownRuns, r) }) {
+		return true
+	}
+	stored, err := os.ReadFile(filepath.Join(d.Path, lineageFile))
+	if err != nil || slices.Equal(stored, d.ownLineage) {
+		return false
+	}
+	later := lineage.Run{Number: d.lineage.Run + 1, Key: d.lineage.Key.Digest}
+	_ = os.WriteFile(d.runPath(later), nil, 0o600) // the next call tries again
+	return true
 }
 
 // Stopped records that the node has stopped, so that a copy from its run differs from the directory.
 func (d *Dir) Stopped() {
-	if d.prepared && !d.isOverlaidNow() {
+	if d.prepared && !d.noticeOverlay() {
 		_ = d.nextRun() // without it, only such a copy goes unnoticed
 	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/rdbsave"
 	"github.com/quorddb/quord/internal/front/operator"
 	"github.com/quorddb/quord/internal/redis/rdb"
@@ -71,10 +72,10 @@ func (d *Dir) store(ctx context.Context, at time.Time, job operator.Job, log *sl
 	return d.publish(w, mark, job, log)
 }
 
-// sizeOfTree returns the bytes of the files below a directory.
+// sizeOfTree returns the bytes of the files below a directory, which may be a symbolic link.
 func sizeOfTree(dir string) (bytes uint64) {
 	// The store deletes files meanwhile, so errors are usual.
-	_ = filepath.Walk(dir, func(_ string, info fs.FileInfo, err error) error {
+	_ = filepath.Walk(dir+"/", func(_ string, info fs.FileInfo, err error) error {
 		if err == nil {
 			bytes += uint64(info.Size())
 		}
@@ -86,6 +87,11 @@ func sizeOfTree(dir string) (bytes uint64) {
 // Leave is like Save for a node that gets no further writes, because Redis takes over. If Redis then changes the files, the node no
 // longer starts.
 func (d *Dir) Leave(ctx context.Context, connect func() net.Conn, log *slog.Logger) error {
+	c := client.New(client.Login{Addr: "this node", Protocol: 2, Through: connect}, 0)
+	defer c.Close()
+	if err := d.checkBeforeLeaving(func() bool { return isEmpty(ctx, c) }); err != nil {
+		return err
+	}
 	if _, err := d.Save(ctx, connect, operator.Job{}, log); err != nil {
 		return err
 	}

@@ -1,6 +1,22 @@
 package standalone
 
-import "testing"
+import (
+	"errors"
+	"os"
+	"testing"
+)
+
+// A node that was moved and left a link behind still needs its room.
+func TestTheSizeOfALinkedNode(t *testing.T) {
+	const size = 1 << 16
+	t.Chdir(t.TempDir())
+	if err := errors.Join(os.Mkdir("moved", 0o700), os.WriteFile("moved/file", make([]byte, size), 0o600), os.Symlink("moved", nodeDir)); err != nil {
+		t.Fatal(err)
+	}
+	if got := sizeOfTree(nodeDir); got < size {
+		t.Errorf("got %d bytes, want at least %d", got, size)
+	}
+}
 
 // A save that reaches the floor of the disk would make the node refuse writes.
 func TestASaveStopsBeforeTheFloor(t *testing.T) {
