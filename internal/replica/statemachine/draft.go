@@ -324,8 +324,14 @@ type draftView struct {
 	guesses, guessedAt int
 	// twice is set if the latest key was live before the batch in the place in which it is not used.
 	twice bool
-	// carried has the field times that hashes have brought along to other keys.
-	carried map[txn.Key]int64
+	// carried has the field times that hashes have brought along to other keys; 0 means none. replaced has its former entries, for undos.
+	carried  map[txn.Key]int64
+	replaced []carriedTime
+}
+
+type carriedTime struct {
+	key txn.Key
+	at  int64
 }
 
 var errGuessing = errors.New("statemachine: a command goes on for too long after a guess")
@@ -425,26 +431,18 @@ func (v *draftView) arrive(key []byte, r record.Record, now int64) {
 }
 
 // FieldTime implements eval.View. It is the same for all commands of a transaction, so a field that one of them writes is live for the
-// others. No field expires earlier than in its tablet, and none that has expired there before the batch comes back.
+// others. No field expires earlier than in its tablet. A hash that had expiries before the batch keeps the time of its tablet, so no
+// expired field comes back, and no TTL grows.
 func (v *draftView) FieldTime(key []byte) int64 {
 	k, now := v.use(key)
-	if at, ok := v.carried[txn.Key{Database: k.Database, Name: k.Name}]; ok {
+	if at := v.carried[txn.Key{Database: k.Database, Name: k.Name}]; at != 0 {
 		return at
 	}
 	before, _ := v.draft.cfg.Source.Record(k, false)
-	if now <= v.now || before != nil && before.PartsExpireAt != 0 && before.PartsExpireAt <= now {
+	if now <= v.now || before != nil && before.PartsExpireAt != 0 {
 		return now
 	}
 	return v.Now()
-}
-
-// FieldTTLBase implements hash.Clocks. The tablet has counted the TTLs of an unchanged hash from its own time, which may be ahead.
-func (v *draftView) FieldTTLBase(key []byte) int64 {
-	if r, found := v.Get(key); found && r.Version == draftVersion {
-		return v.FieldTime(key)
-	}
-	_, now := v.use(key)
-	return now
 }
 
 // KeepExpired implements command.Clocks.
@@ -457,15 +455,19 @@ func (v *draftView) KeepExpired(key []byte, by int64) {
 	if v.carried == nil {
 		v.carried = map[txn.Key]int64{}
 	}
-	v.carried[txn.Key{Database: uint8(v.db), Name: string(key)}] = by
+	k := txn.Key{Database: uint8(v.db), Name: string(key)}
+	v.replaced = append(v.replaced, carriedTime{k, v.carried[k]})
+	v.carried[k] = by
 }
 
-// Savepoint implements eval.View. An undo may give a key its former hash, whose expired fields must not come back.
+// Savepoint implements eval.View. An undo may give a key its former hash, which needs its former time.
 func (v *draftView) Savepoint() (undo func()) {
-	inner := v.writeView.Savepoint()
+	inner, kept := v.writeView.Savepoint(), len(v.replaced)
 	return func() {
 		inner()
-		v.carried = nil
+		for last := len(v.replaced) - 1; last >= kept; last-- {
+			v.carried[v.replaced[last].key], v.replaced = v.replaced[last].at, v.replaced[:last]
+		}
 	}
 }
 

@@ -132,8 +132,24 @@ func execAt(now int64, source Source, lines string) string {
 func TestTheTTLOfAFieldDoesNotGrow(t *testing.T) {
 	for _, now := range []int64{991, 1000, 1009} {
 		source := timedSource{keys: map[string]timedKey{"hash": {now, now + 100_000}, "key": {1000, 0}}}
-		if got := execAt(1000, source, "GET key; HTTL hash FIELDS 1 f; HPTTL hash FIELDS 1 f"); got != "$1 1 *1 :100 *1 :100000" {
-			t.Errorf("in a tablet at %d: %q", now, got)
+		for _, lines := range []string{"GET key", "HSET hash n 1", "RENAME hash key; RENAME key hash"} {
+			if got := execAt(1000, source, lines+"; HTTL hash FIELDS 1 f; HPTTL hash FIELDS 1 f"); !strings.HasSuffix(got, " *1 :100 *1 :100000") {
+				t.Errorf("%s, in a tablet at %d: %q", lines, now, got)
+			}
+		}
+	}
+}
+
+// A script that is undone leaves each hash the time that it had before.
+func TestAnUndoKeepsTheTimesOfHashes(t *testing.T) {
+	const greedy = "return(string.rep('x',2^30)) 0; "
+	source := timedSource{keys: map[string]timedKey{"hash": {991, 2000}, "late": {1009, 1005}, "key": {1009, 0}}}
+	for lines, want := range map[string]string{
+		"HSETEX hash PX 3 FIELDS 1 n 10; RENAME hash key; EVAL " + greedy + "HPTTL key FIELDS 1 n": " *1 :3",
+		"EVAL redis.call('rename','hash','late')" + greedy + "HPTTL late FIELDS 1 f":               " *1 :-2",
+	} {
+		if got := execAt(1000, source, lines); !strings.Contains(got, "it has changed nothing") || !strings.HasSuffix(got, want) {
+			t.Errorf("%s: %q, want %q at the end", lines, got, want)
 		}
 	}
 }

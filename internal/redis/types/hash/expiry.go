@@ -139,20 +139,9 @@ func evalHPersist(v eval.View, args [][]byte, out []byte) []byte {
 	return out
 }
 
-// Clocks is a View in which each key has the time of its own tablet.
-type Clocks interface {
-	// FieldTTLBase returns the time from which HTTL counts. It lies before the expiries of all live fields.
-	FieldTTLBase(key []byte) int64
-}
-
 // fieldTime appends the expiry of fields, or the time until then, rounded up to units.
 func fieldTime(v eval.View, args [][]byte, u eval.ExpireUnit, out []byte) []byte {
-	unit, base := u.Scale(func() int64 {
-		if c, ok := v.(Clocks); ok {
-			return c.FieldTTLBase(args[1])
-		}
-		return v.FieldTime(args[1])
-	})
+	unit, base := u.Scale(func() int64 { return v.FieldTime(args[1]) })
 	return eachField(v, args, out, func(_ *collection.Hash, _, _ []byte, expiry int64) int64 {
 		left := expiry - base
 		n := left / unit
