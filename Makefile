@@ -302,9 +302,9 @@ copies: ## DRAWS restores, standbys and imports with drawn limits, targets and i
 	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -run DrawnCopies ./e2e -draw $(SEED) -draws $(DRAWS)
 
 .PHONY: failover
-failover: packages ## six real clients lose their node, by Sentinel and through HAProxy, and go on in time
+failover: packages ## six real clients lose their node, by Sentinel and through HAProxy, and go on in time; workers outlive an outage
 	@tools/debian-packages.sh sidekiq=ruby-sidekiq
-	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak -run FailoverTimes ./e2e
+	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak -run 'FailoverTimes|WorkersOutlive' ./e2e
 
 .PHONY: regions
 regions: packages ## BullMQ in three regions with packet loss, while the one with the leaders is cut off; the main job with 30 ms between the nodes

@@ -1,7 +1,7 @@
 """Runs a worker of Celery with its default settings, and sends it jobs. Each job prints "ok" with the time at which it was sent.
 
 Usage: failover_celery.py HOST:PORT...
-One address is that of a server; several are those of Sentinels.
+One address is that of a server; several are those of Sentinels. Until the input ends, each job waits for a line of it.
 """
 
 import os
@@ -30,6 +30,7 @@ def job(sent):
 
 def send():
     while True:
+        sys.stdin.readline()
         try:
             job.delay(int(time.time() * 1000))
         except Exception as e:

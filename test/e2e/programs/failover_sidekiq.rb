@@ -1,7 +1,7 @@
 # Runs a worker of Sidekiq with its default settings, and sends it jobs. Each job prints "ok" with the time at which it was sent.
 #
 # Usage: ADDRESSES="HOST:PORT..." sidekiq -r ./failover_sidekiq.rb
-# One address is that of a server; several are those of Sentinels.
+# One address is that of a server; several are those of Sentinels. Until the input ends, each job waits for a line of it.
 require "sidekiq"
 
 $stdout.sync = true
@@ -23,6 +23,7 @@ Sidekiq.configure_server do |config|
   config.on(:startup) do
     Thread.new do
       loop do
+        $stdin.gets
         begin
           Job.set(queue: ENV.fetch("QUEUE")).perform_async((Time.now.to_f * 1000).to_i)
         rescue Redis::BaseError => e
