@@ -31,7 +31,7 @@ func (a *app) keepToJSON(cmd *cobra.Command) *heldRemarks {
 	return held
 }
 
-// heldRemarks holds the end of what a verb writes to standard error. It is safe for concurrent use.
+// heldRemarks holds the end of a verb's standard error. It is safe for concurrent use.
 type heldRemarks struct {
 	to io.Writer
 

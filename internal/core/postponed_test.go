@@ -9,7 +9,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/request"
 )
 
-// A full cluster whose sessions are renewed answers OOM at once. Their early entries in the index of expiries promise no room.
+// A full cluster answers OOM at once, also while sessions are renewed. Their early entries in the index of expiries promise no room.
 func TestEarlyEntriesDoNotPostponeOOM(t *testing.T) {
 	const sessions = 2000
 	w := newRing(t, 1, 3)
@@ -28,7 +28,7 @@ func TestEarlyEntriesDoNotPostponeOOM(t *testing.T) {
 	}
 }
 
-// volatile-ttl evicts the keys that expire first, and not the sessions whose entries in the index are the oldest.
+// volatile-ttl evicts the keys that expire first, and not the sessions with the oldest entries in the index.
 func TestRenewedKeysAreNotEvictedForTheirEntries(t *testing.T) {
 	const sessions = 1000
 	w := newRing(t, 1, 3)

@@ -29,7 +29,7 @@ func (w *World) disksWith(tablet uint32, value []byte) (n int) {
 	var starts []uint64             // of the logs without it
 	for _, m := range w.machines {
 		usual, ok := m.dir.disk.(memoryDisk)
-		if !ok { // only these tell what is durable
+		if !ok { // only these disks know their durable state
 			continue
 		}
 		disk := usual.Durable()

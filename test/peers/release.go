@@ -186,7 +186,7 @@ func (n writtenNode) Run(ctx context.Context, o options, _ load) (measurement, e
 	return measurementOf(&report), errors.Join(err, <-written)
 }
 
-// tlsNode is a node whose clients use TLS.
+// tlsNode is a node with clients that use TLS.
 type tlsNode struct{ *quord }
 
 func (n tlsNode) Run(ctx context.Context, o options, l load) (measurement, error) {

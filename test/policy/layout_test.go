@@ -38,7 +38,7 @@ var layers = []string{"base", "storage", "redis", "cluster", "replica", "serving
 // shellLayers hold shell packages. The packages of the other layers are pure.
 var shellLayers = []string{"front", "node", "cli"}
 
-// exceptions lists the packages whose kind is not that of their layer.
+// exceptions lists the packages of another kind than their layer.
 var exceptions = map[string]kind{
 	"internal/base/loop":             shell,
 	"internal/storage/store":         shell,

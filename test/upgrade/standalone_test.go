@@ -69,7 +69,7 @@ func (s standalone) start(t *testing.T, binary string, n *cluster.Node) *cluster
 	return server
 }
 
-// A user who changes the version of `quord redis-server` finds the node's latest data, and not that of the files beside it. Each start
+// After a change of its version, `quord redis-server` serves the node's latest data, and not that of the files beside it. Each start
 // warns of the files that Redis has written meanwhile.
 func TestADirectoryOfRedisServerServesAllData(t *testing.T) {
 	t.Parallel()

@@ -156,7 +156,7 @@ func buildOfFilter(k *Key) (build iter.Seq[[]string], ok bool) {
 	}, err == nil
 }
 
-// needsChunks reports whether a key is a filter whose payload is too long for one command.
+// needsChunks reports whether a key is a filter with a payload too long for one command.
 func (k *Key) needsChunks() bool {
 	return k.Type.family() == Filter && k.Refused == nil && k.IsPayload() && len(k.Elements[0]) > batchBytes
 }

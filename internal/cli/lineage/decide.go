@@ -2,14 +2,14 @@ package lineage
 
 import "slices"
 
-// Verdict tells what a start does about the data that Redis would load.
+// Verdict is the decision of a start about the data that Redis would load.
 type Verdict int
 
 // The verdicts.
 const (
 	// Serve starts the node with its own data.
 	Serve Verdict = iota
-	// Import replaces the node, whose data is an earlier state of the files.
+	// Import replaces the node, because its data is an earlier state of the files.
 	Import
 	// Refuse leaves the choice to the user, because each side may have writes that the other lacks.
 	Refuse
@@ -69,7 +69,7 @@ func (r *Record) age(v View) age {
 type Save struct {
 	// Keep has the names of the files that are renamed instead of overwritten.
 	Keep []string
-	// Changed has the names of those that make the node skip a save which nobody has asked for.
+	// Changed has the names of the files that make the node skip an automatic save.
 	Changed []string
 }
 

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Record is what a node knows of the files of Redis. The zero value is that of a node from before release 0.7.0.
+// Record is a node's knowledge of the files of Redis. The zero value is that of a node from before release 0.7.0.
 type Record struct {
 	// Whole is set if the record has existed since before the node's first start. Only then does the Mark prove anything.
 	Whole bool `json:"whole"`
@@ -34,7 +34,7 @@ type Standing int
 
 // The standings, by rising distance.
 const (
-	// InPlace is a known file that nobody has touched.
+	// InPlace is a known and untouched file.
 	InPlace Standing = iota
 	// Touched is a known file of which only the time of the status has changed. `cp -p` does that, but so does a backup by a hard link.
 	Touched
@@ -72,7 +72,7 @@ func (r *Record) Start(v View, stored Mark) Mark {
 	return stored
 }
 
-// Notice takes note of the files while the node runs. It overlooks what a backup by a hard link does.
+// Notice takes note of the files while the node runs. It ignores the changes that a backup by a hard link causes.
 func (r *Record) Notice(v View) { r.notice(v, InPlace, PutBack, true) }
 
 // notice gives known files the standing touched or rewritten, unless the same has happened to the whole volume. Only if unsaved

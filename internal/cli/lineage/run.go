@@ -12,7 +12,7 @@ type Run struct {
 	Key string
 }
 
-// NextRun begins a run after those that have files.
+// NextRun begins a run after the runs that have files.
 func (r *Record) NextRun(present []Run) Run {
 	for _, run := range present {
 		r.Run = max(r.Run, run.Number)

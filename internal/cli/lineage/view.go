@@ -2,7 +2,7 @@ package lineage
 
 // View describes the directory of Redis at one moment.
 type View struct {
-	// Key is the node's key, which is never rewritten. So it shows what has happened to the whole volume. It is zero if there is none yet.
+	// Key is the node's key, which is never rewritten. So it shows the history of the whole volume. It is zero if there is none yet.
 	Key File
 	// Files has the files with data of Redis, by their names. Manifests and empty files have none.
 	Files map[string]File

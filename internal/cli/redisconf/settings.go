@@ -65,7 +65,7 @@ type Files struct {
 	RDB, AOF, AOFDir string
 	// LoadTruncated accepts an append-only file whose end is cut off.
 	LoadTruncated bool
-	// Ignore starts an existing node with its own data, whatever has happened to the files.
+	// Ignore starts an existing node with its own data, even if the files have changed.
 	Ignore bool
 	// Valkey is set if the replaced server is known to be Valkey.
 	Valkey bool

@@ -32,7 +32,7 @@ type Dir struct {
 	Path string
 	// RanBefore is false for a new node.
 	RanBefore bool
-	// Retired is "", or the new path of an earlier node whose place this one takes.
+	// Retired is "", or the new path of the earlier node that this one replaces.
 	Retired string
 
 	redis   redisDir

@@ -1,7 +1,7 @@
 // Package standalone does the work around a node that runs in the place of redis-server: it imports and saves the data of Redis,
 // applies the settings, and behaves towards scripts and service managers as Redis does.
 //
-// Package lineage decides what a start and a save do with the files of Redis.
+// Package lineage decides how a start and a save treat the files of Redis.
 //
 // # The directory
 //
@@ -11,7 +11,7 @@
 //	NAME.before-quord          a file of Redis that a save has renamed
 //	quord-saving               the draft of a save
 //	quord-node/                the node
-//	quord-node.before-import/  a node without writes, whose place a new import has taken
+//	quord-node.before-import/  a node without writes that a new import has replaced
 //	quord-node/lineage         the lineage.Record; releases before 0.7.0 have none
 //	quord-node/unwritten       the lineage.Mark
 //	quord-node/run-N-KEY       empty: the latest lineage.Run

@@ -37,7 +37,7 @@ type world struct {
 	node   *Dir // nil while it is stopped
 	seen   map[string]int
 
-	// The other fields are what the user knows.
+	// The other fields are the user's knowledge.
 	written  bool              // the node may have taken writes since its import
 	unsaved  bool              // or since its latest save
 	imported bool              // its first start had files
@@ -45,7 +45,7 @@ type world struct {
 	wentOn   bool              // Redis has written last, and not to a backup
 	restored bool              // a backup has come back since the latest import or save
 	copied   bool              // the volume was copied since the latest start
-	unclear  bool              // the files do not show what has happened to them
+	unclear  bool              // the files do not show their history
 	placed   map[string]string // the files that others have written since the latest import or save
 	own      map[string]string // the files after the latest import or save
 	early    int64             // 0, or a Unix time between the copy of the files for a trial and its start
@@ -205,7 +205,7 @@ func (w *world) copyVolume() {
 	w.unclear = w.unclear || w.restored || w.old
 }
 
-// open does what a start does. It returns whether that has imported, and its log.
+// open takes the steps of a start. It returns whether they have imported, and its log.
 func (w *world) open(files redisconf.Files) (imported bool, log string, _ error) {
 	d, err := OpenDir(w.path, files)
 	if err != nil {
@@ -404,8 +404,8 @@ func (w *world) step() bool {
 	return true
 }
 
-// Whatever users do with the two servers and their files, no write is lost without a refusal or a warning, no file of Redis is destroyed,
-// and a node whose files nobody has touched starts in silence.
+// In any use of the two servers and their files, no write is lost without a refusal or a warning, no file of Redis is destroyed,
+// and a node with untouched files starts in silence.
 func TestDrawnHistoriesOfBothServers(t *testing.T) {
 	seen := map[string]int{}
 	for seed := range short.Choose(uint64(20), 4) {

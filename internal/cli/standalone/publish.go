@@ -35,7 +35,7 @@ const (
 	beginningBytes = 1 << 10
 )
 
-// plan is what a save does to the files of Redis.
+// plan lists the changes of a save to the files of Redis.
 type plan struct {
 	lineage.Save
 	appendOnly bool // it also writes the append-only file

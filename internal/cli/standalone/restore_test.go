@@ -14,7 +14,7 @@ import (
 	"github.com/quorddb/quord/internal/front/operator"
 )
 
-// savedWorld returns a volume whose node has saved a key at its stop.
+// savedWorld returns a volume with a node that has saved a key at its stop.
 func savedWorld(t *testing.T) *world {
 	w := &world{T: t, redisDir: redisDir{t.TempDir(), redisconf.Files{RDB: "dump.rdb", AOF: "a.aof", AOFDir: "log"}}, seen: map[string]int{}}
 	t.Cleanup(w.kill)

@@ -99,8 +99,8 @@ func (d *Dir) review() (retired bool, _ error) {
 		strings.Join(v.Loaded, ", "), d.Path, config.IgnoreFilesName)
 }
 
-// dismiss lets the node go on beside the present files. If others have written some, it forgets its latest save, whose files would
-// otherwise pass for untouched when somebody puts them back.
+// dismiss lets the node go on beside the present files. If others have written some, it forgets its latest save. The files of that
+// save would otherwise pass for untouched when a user puts them back.
 func (d *Dir) dismiss(v lineage.View) error {
 	if len(d.lineage.Beyond(v, lineage.Touched)) == 0 {
 		return nil

@@ -139,7 +139,7 @@ func (all parts) digest(size int64) string {
 	return fmt.Sprintf("%d-%.16x", size, sum.Sum(nil))
 }
 
-// copy writes a range of the bytes. It leaves out those that cannot be read, so the digest then matches no readable file.
+// copy writes a range of the bytes. It leaves out unreadable bytes, so the digest then matches no readable file.
 func (all parts) copy(w io.Writer, from, to int64) {
 	for _, p := range all {
 		if start, end := max(from, 0), min(to, p.size); start < end {

@@ -237,7 +237,7 @@ func (s *Saver) Run(ctx context.Context) {
 		}
 		err := s.take(saving, job)
 		if err != nil && job.Unasked && saving.Err() != nil {
-			err = context.Canceled // whatever the interruption has caused
+			err = context.Canceled // in the place of any error that the interruption has caused
 		}
 		if err != nil && !job.Unasked {
 			s.log.Error("the backup for SAVE or BGSAVE has failed", "error", err)

@@ -113,7 +113,7 @@ func TestLastSaveWaitsForBGSave(t *testing.T) {
 	})
 }
 
-// No client waits for a save that nobody has asked for, fails because of it, or sees it as its own.
+// No client waits for an automatic save, fails because of it, or sees it as its own.
 func TestAnUnaskedSaveGivesWay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newTestSaver(t)

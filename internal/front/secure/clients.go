@@ -8,7 +8,7 @@ import (
 
 // Clients configures the certificates of clients. The zero value asks for none.
 type Clients struct {
-	// Authorities returns those whose certificates are accepted. Any other certificate ends the handshake.
+	// Authorities returns the accepted issuers of certificates. Any other certificate ends the handshake.
 	Authorities func() *x509.CertPool
 	// Optional also accepts clients without a certificate. Otherwise Config.Required counts as set.
 	Optional bool
@@ -38,7 +38,7 @@ func (c Clients) configure(base *tls.Config, insists bool) *tls.Config {
 	return config
 }
 
-// identify records what the client has proved in its handshake.
+// identify records whether the client has proved a certificate, and the names of users in it.
 func (c Clients) identify(conn *Conn, state tls.ConnectionState) {
 	if conn.certified = len(state.VerifiedChains) > 0; !conn.certified {
 		return

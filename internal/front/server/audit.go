@@ -26,7 +26,7 @@ type trail struct {
 	log *audit.Log
 	// latest is the latest result of origin.
 	latest *origin
-	// dumped identifies the latest recorded reply to QUORD.USERS DUMP, and the user who got it.
+	// dumped identifies the latest recorded reply to QUORD.USERS DUMP, and its recipient.
 	dumped [sha256.Size]byte
 }
 

@@ -217,7 +217,7 @@ func TestTheBeginningOfAFeedIsRecorded(t *testing.T) {
 	}
 }
 
-// `quord backup --follow` dumps the users every second. That must not fill the log, which still shows who has got which users.
+// `quord backup --follow` dumps the users every second. That must not fill the log, which still shows each recipient of a dump.
 func TestTheSameDumpOfUsersIsRecordedOnce(t *testing.T) {
 	s, d := withAudit(t, newFakeNode(t, 1))
 	c := s.dial()

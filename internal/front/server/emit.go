@@ -80,7 +80,7 @@ func (c *session) emit(b *batch, start time.Time) error {
 	return nil
 }
 
-// abandon accounts for the calls whose replies cannot be sent, and returns err. They count, because a Dump must know of every write.
+// abandon accounts for the calls that cannot be answered, and returns err. They count, because a Dump must know of every write.
 func (c *session) abandon(calls []call, counting *callCount, err error) error {
 	for i := range calls {
 		if k := &calls[i]; !k.queued && !k.rejected {

@@ -96,7 +96,7 @@ func quordStatus(c *session, _ [][]byte, out []byte) []byte {
 	})
 }
 
-// activity is what the sessions of some nodes add to the status.
+// activity is the part of the status that the sessions of some nodes report.
 type activity struct {
 	keys    []admin.HotKey
 	latency latency.Report
@@ -109,7 +109,7 @@ func (a *activity) add(other *activity) {
 	a.latency.Add(&other.latency)
 }
 
-// append appends the answer to hotKeysQuestion. Before 0.7.0, nodes neither send nor read what follows the keys.
+// append appends the answer to hotKeysQuestion. Before 0.7.0, nodes neither send nor read the fields after the keys.
 func (a *activity) append(out []byte) []byte { return a.latency.Append(hot.AppendReport(out, a.keys)) }
 
 func decodeActivity(answer []byte) *activity {

@@ -107,7 +107,7 @@ func (d *Dump) saveNow(ctx context.Context, why operator.Reason) error {
 	return save.Wait(s.stopping)
 }
 
-// dismissClients lets all clients finish their batches within CloseTimeout, and closes their connections. It spares those that wait in
+// dismissClients lets all clients finish their batches within CloseTimeout, and closes their connections. It spares clients that wait in
 // SHUTDOWN, and those of ConnectSetup. New connections wait until admit is called, or until the server closes.
 func (s *Server) dismissClients() (admit func()) {
 	admitted := make(chan struct{})

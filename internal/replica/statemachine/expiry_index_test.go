@@ -52,7 +52,7 @@ func (p *part) records(t rapid.TB) map[string]record.Record {
 	return all
 }
 
-// No key outlives its expiry, expires early or stays on disk. A tablet of format 6, whose index is always exact, has the same replies, keys
+// No key outlives its expiry, expires early or stays on disk. A tablet of format 6, with its exact index, has the same replies, keys
 // and sizes.
 func TestPostponedExpiriesChangeNothing(t *testing.T) {
 	short.AllCases(t)

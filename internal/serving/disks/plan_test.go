@@ -89,7 +89,7 @@ func sorted(nodes []ident.NodeID) []ident.NodeID {
 	return slices.Compact(slices.SortedFunc(slices.Values(nodes), ident.NodeID.Compare))
 }
 
-// substitutes returns the members that could take the place of a target if they had room, perhaps with those that the tablet may return to.
+// substitutes returns the members that could take the place of a target if they had room, perhaps with the members that the tablet may return to.
 func (m *model) substitutes(t uint32, from ident.NodeID, returning bool) []ident.NodeID {
 	targets := m.placed.Targets(t)
 	return slices.DeleteFunc(m.members(), func(id ident.NodeID) bool {
@@ -209,7 +209,7 @@ func (m *model) disturb() {
 	}
 }
 
-// Whatever happens to disks, tablets and members, each tablet keeps its copies and zones, no disk is filled to relieve another one, and
+// After any change of disks, tablets and members, each tablet keeps its copies and zones, no disk is filled to relieve another one, and
 // data returns to a node that has given it up only once, as the last resort. In the end, a disk is full only if none of its replicas fits elsewhere.
 func TestFullDisksAreRelieved(t *testing.T) {
 	seeds, moves := short.Choose(500, 100), 0

@@ -29,7 +29,7 @@ func TestLargeSketchesAreRecordedInChunks(t *testing.T) {
 	}
 }
 
-// Each round of a copy replaces the header of a sketch. The history of the target gets only that, whatever the size of the sketch.
+// Each round of a copy replaces the header of a sketch. The history of the target gets only that, even for a large sketch.
 func TestANewHeaderIsRecordedAsSent(t *testing.T) {
 	s, replayed := newSource(t, slot.All), mirror.New(slot.All)
 	s.do("cms.initbydim c 90000000 3")
