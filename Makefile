@@ -19,7 +19,7 @@ ARGS ?=
 CHECK_STAGES := race-live live differential e2e examples
 CHECK_BESIDE := lint unit race-calm purego
 SOAK_STAGES := copies chaos misses seeds fuzz
-SOAK_BESIDE := worlds power
+SOAK_BESIDE := worlds power residents
 RELEASE_STAGES := s3 failover regions watched story disks upgrade portable aging packaged systemd podman kubernetes race-live-long mutants
 RELEASE_BESIDE := race-long fixed-worlds arm64 amd64v3 sim footprint cross
 RELEASE_AFTER := short-day overload repeat
@@ -416,6 +416,13 @@ overload: packages ## as many writers as --max-clients: none fails, rate and mem
 .PHONY: power
 power: ## POWER_CUTS power failures of nodes on the real store, with a fresh seed
 	$(GOTEST) -timeout $(SOAK_TIMEOUT) ./internal/core -run PowerLoss -power-cuts $(POWER_CUTS) -power-seed $(SEED)
+
+.PHONY: residents
+residents: export TEST_SEED = $(SEED)
+residents: ## simulated clusters on the real store, and the store's tests with every short pair resident, with a fresh seed
+	$(GOTEST) -timeout $(SOAK_TIMEOUT) -tags soak ./internal/core -run WorldsOnTheRealStore -power-seed $(SEED)
+	$(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) ./internal/storage/store -residents
+	CGO_ENABLED=1 $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -race -short -skip '^($(LONG_RACES))$$' ./internal/storage/store -residents
 
 # Replicas evaluate commands themselves, so the results must be equal on every processor.
 EVALUATION := ./internal/redis/... ./internal/replica/statemachine ./internal/cluster/placement ./internal/cluster/registry
