@@ -18,7 +18,7 @@ import (
 )
 
 // checks are the pages of a node that answer yes or no.
-var checks = []string{"healthz", "readyz", "servingz", "expendable"}
+var checks = []string{"healthz", "readyz", "servingz", "leadingz", "expendable"}
 
 const (
 	// probeWithin is the time limit of one question. The node takes up to 5 s for /expendable.
@@ -32,9 +32,9 @@ func (a *app) probe() *cobra.Command {
 	var p patience
 	cmd := &cobra.Command{
 		Use:   "probe CHECK",
-		Short: "Ask a node for healthz, readyz, servingz or expendable; exit code 0 means yes",
-		Long: "Ask a node for one of its pages /healthz, /readyz, /servingz and /expendable, and print the answer. The exit code is\n" +
-			"0 for yes, and 1 for no. Health checks and hooks use this verb, because the image has neither a shell nor curl.\n\n" +
+		Short: "Ask a node for healthz, readyz, servingz, leadingz or expendable; exit code 0 means yes",
+		Long: "Ask a node for one of its pages /healthz, /readyz, /servingz, /leadingz and /expendable, and print the answer. The exit\n" +
+			"code is 0 for yes, and 1 for no. Health checks and hooks use this verb, because the image has neither a shell nor curl.\n\n" +
 			"With --addr, it first asks that node for its HTTP address, which needs the password. --http-addr does not. " + nodeVariable + "\n" +
 			"counts like --addr only if it names this machine, because the yes of another node must not restart this one.",
 		Example:   "  quord probe expendable --http-addr 10.0.0.1:7379 --wait 5m && systemctl restart quord",

@@ -42,7 +42,7 @@ func TestProbe(t *testing.T) {
 		{"healthz --wait 1d --while-resolves localhost --until-gone no..name", exitFailed, "no..name no longer exists, so the wait ends: no\n"},
 		{"readyz --wait 1d --until-gone no..name", exitDone, "yes\n"},
 		{"healthz --until-gone localhost", exitUsage, "want --wait too"},
-		{"metrics", exitUsage, "allowed are healthz readyz servingz expendable"},
+		{"metrics", exitUsage, "allowed are healthz readyz servingz leadingz expendable"},
 		{"readyz --wait -1s", exitUsage, "--wait"},
 		{"readyz --http-addr 7379", exitUsage, "want host:port"},
 	} {

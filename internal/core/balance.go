@@ -267,7 +267,7 @@ func (c *Core) reconcile(p *tabletState, targets []ident.NodeID, add int) {
 		return
 	}
 	leaving := outage.Leaving(c.members, p.group.Descriptor())
-	w.step, w.why = p.group.Plan(c.now.Mono, steadyFirst(c.members, targets), c.members.Live, c.canLeadTablet(p), add, leaving...)
+	w.step, w.why = p.group.Plan(c.now.Mono, steadyFirst(c.members, c.leading.Order(p.group, targets)), c.members.Live, c.canLeadTablet(p), add, leaving...)
 	c.tickHandover(p)
 	c.touch(p)
 }

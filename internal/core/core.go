@@ -32,6 +32,7 @@ import (
 	"github.com/quorddb/quord/internal/serving/indexing"
 	"github.com/quorddb/quord/internal/serving/lag"
 	"github.com/quorddb/quord/internal/serving/layouts"
+	"github.com/quorddb/quord/internal/serving/leading"
 	"github.com/quorddb/quord/internal/serving/localread"
 	"github.com/quorddb/quord/internal/serving/locate"
 	"github.com/quorddb/quord/internal/serving/longread"
@@ -171,6 +172,7 @@ type Core struct {
 	surveys   *surveys.Surveys    // questions about all tablets
 	ready     *readiness.Progress // whether clients may use the node
 	master    masterChoice        // the master that Sentinels name
+	leading   leading.Master      // whether it is to lead
 	heavy     heavy.Writes        // admission control of heavy writes
 	deferred  deferredReads       // deferred reads of other nodes
 	indexes   *indexing.Service   // the shards of all replicas

@@ -37,7 +37,7 @@ func (c *Core) startServices() (err error) {
 		Self: c.self, Boot: cfg.Boot, Now: c.now.Mono, Out: c.out, Log: &c.log, Members: c.members, Links: c.members.Links(), Slots: c.Slots, Replica: c.Replica, Touch: func(t uint32) { c.touch(c.tablet(t)) },
 		Submit: c.submit, Background: c.inBackground, Change: c.Change, Placement: c.placement, Clock: &c.now, Random: c.rand, Long: &c.heavy.Long, Router: c.router,
 	}
-	c.heavy.Node, c.clocks.Node, c.master.core, c.surveys = node, node, c, surveys.New(node, c.ownReport)
+	c.heavy.Node, c.clocks.Node, c.leading.Node, c.master.core, c.surveys = node, node, node, c, surveys.New(node, c.ownReport)
 	if c.ready, err = readiness.New(node, c.surveys, c.store, c.turn.add); err != nil {
 		return err
 	}
@@ -60,7 +60,7 @@ func (c *Core) startServices() (err error) {
 	c.lags = lag.New(node, c.transfers.receivers)
 	c.spread = spread.New(node, spreadHost{c}, cfg.RequestTimeout)
 	c.services = []serving.Service{&c.quorums, c.hints, &c.waits, c.txn.participant, c.txn.coordinator, c.witness, &c.copies, &c.master, c.backups, c.surveys, c.lags, c.indexes, c.census, &c.fetches, c.spread}
-	c.services = append(c.services, disks.NewRelief(node, c.surveys))
+	c.services = append(c.services, disks.NewRelief(node, c.surveys), &c.leading)
 	return err
 }
 

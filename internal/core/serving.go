@@ -2,6 +2,7 @@ package core
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/quorddb/quord/internal/cluster/failover"
@@ -43,6 +44,17 @@ func (c *Core) Serving() error {
 		return errors.New("this node is shutting down")
 	}
 	return c.advice.ReachesData(c.Joined())
+}
+
+// Leading returns nil if the node serves clients and leads a tablet, or the reason why not.
+func (c *Core) Leading() error {
+	if err := c.Serving(); err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(c.tablets, func(p *tabletState) bool { return p.group != nil && c.node.Answers(p.group) }) {
+		return errors.New("this node leads no tablet")
+	}
+	return nil
 }
 
 // Sentinel configures the node's part in the choice of the master that Sentinels name. The zero value takes no part.

@@ -30,7 +30,7 @@ func (h logHook) Handle(_ context.Context, r slog.Record) error {
 func TestProbesFailUntilTheClientPortListens(t *testing.T) {
 	m, probes := newMachine(t), freeAddr(t)
 	await := func(text string) {
-		for _, path := range []string{"/readyz", "/servingz"} {
+		for _, path := range []string{"/readyz", "/servingz", "/leadingz"} {
 			eventually(t, path+" says "+text, func() error {
 				r, err := http.Get("http://" + probes + path)
 				if err != nil {

@@ -103,12 +103,18 @@ func (h *sentinelHost) stop() {
 }
 
 // serving returns nil if clients should use this node now, or the reason why not.
-func (n *Node) serving() error {
+func (n *Node) serving() error { return n.fitForClients((*core.Core).Serving) }
+
+// leading is like serving, but the node must also lead a tablet.
+func (n *Node) leading() error { return n.fitForClients((*core.Core).Leading) }
+
+// fitForClients returns the result of a check of the core, unless the node does not listen or its disk hangs.
+func (n *Node) fitForClients(check func(*core.Core) error) error {
 	if !n.listening.Load() {
 		return errNotListening
 	}
 	err := errStopping
-	stuck := n.worker.doUnlessStuck(n.ctx, func(c *core.Core) { err = c.Serving() })
+	stuck := n.worker.doUnlessStuck(n.ctx, func(c *core.Core) { err = check(c) })
 	if errors.Is(stuck, errStalled) || n.worker.disk.stalled.Load() {
 		return errStalled
 	}

@@ -156,8 +156,8 @@ func (a *application) count(t *testing.T, client *redis.Client) {
 	})
 }
 
-// startHAProxy runs HAProxy with deploy/haproxy.cfg until the test ends, and returns its address. Its first connection goes to
-// the first node.
+// startHAProxy runs HAProxy with deploy/haproxy.cfg for three nodes with one tablet, until the test ends. It returns its address, once
+// HAProxy knows the leader.
 func startHAProxy(t *testing.T, nodes []*cluster.Node) string {
 	t.Helper()
 	shipped, err := os.ReadFile("../../deploy/haproxy.cfg")
@@ -168,6 +168,7 @@ func startHAProxy(t *testing.T, nodes []*cluster.Node) string {
 	for i, n := range nodes {
 		_, port, _ := net.SplitHostPort(n.HTTPAddr)
 		text = strings.Replace(text, fmt.Sprintf("10.0.0.%d:6379 check port 7379", i+1), n.Addr+" check port "+port, 1)
+		text = strings.Replace(text, fmt.Sprintf("10.0.0.%d:7379", i+1), n.HTTPAddr, 1)
 	}
 	if left := regexp.MustCompile(`10\.0\.0\.\d+|:6379\b`).FindString(text); left != "" {
 		t.Fatalf("the test has not replaced the address %s of deploy/haproxy.cfg", left)
@@ -176,11 +177,12 @@ func startHAProxy(t *testing.T, nodes []*cluster.Node) string {
 	must(t, os.WriteFile(file, []byte(text), 0o644))
 	proxy := &application{name: "haproxy"}
 	proxy.run(t, exec.Command("/usr/sbin/haproxy", "-db", "-f", file))
-	until(within(t, time.Minute, "starting HAProxy"), t, func() bool { return listens(t, addr) }, func() string {
+	said := func() string {
 		proxy.mu.Lock()
 		defer proxy.mu.Unlock()
 		return strings.Join(proxy.output, "\n")
-	})
+	}
+	until(within(t, time.Minute, "starting HAProxy"), t, func() bool { return listens(t, addr) && strings.Count(said(), "Server leaders/") >= 2 }, said)
 	return addr
 }
 

@@ -63,7 +63,7 @@ func TestGoRedisLeavesTheSentinelOfTheNewMaster(t *testing.T) {
 	}
 
 	must(t, f.victim.Start())
-	f.awaitServing(t, f.victim, http.StatusOK)
+	awaitPage(t, f.victim, "/servingz", http.StatusOK)
 	healthy(t, f.Cluster, f.victim, 3, time.Minute)
 	must(t, master.Kill())
 	killed = time.Now()

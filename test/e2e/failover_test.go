@@ -25,7 +25,7 @@ func TestApplicationsSurviveTheDeathOfTheirNode(t *testing.T) {
 	master := f.master(t, f.others()...)
 	must(t, f.victim.Start())
 	must(t, f.victim.WaitReady(within(t, time.Minute, "the restart")))
-	f.awaitServing(t, f.victim, http.StatusOK)
+	awaitPage(t, f.victim, "/servingz", http.StatusOK)
 	if now := f.master(t, f.Nodes...); now != master {
 		t.Errorf("the master has changed from %s to %s", master.Name, now.Name)
 	}
@@ -46,14 +46,14 @@ func TestApplicationsLeaveANodeThatIsCutOff(t *testing.T) {
 	t.Parallel()
 	f := newFailoverCluster(t)
 	f.survive(t, quickLibraries, f.cut)
-	if why := f.awaitServing(t, f.victim, http.StatusServiceUnavailable); !strings.Contains(why, "connected to 0 of 2 other members") {
+	if why := awaitPage(t, f.victim, "/servingz", http.StatusServiceUnavailable); !strings.Contains(why, "connected to 0 of 2 other members") {
 		t.Errorf("/servingz says %q", why)
 	}
 	plain := redis.NewClient(&redis.Options{Addr: f.victim.Addr, Password: applicationPassword})
 	defer plain.Close()
 	must(t, plain.Ping(t.Context()).Err()) // --addr stays open, for operators and for session reads
 	f.net.Heal()
-	f.awaitServing(t, f.victim, http.StatusOK)
+	awaitPage(t, f.victim, "/servingz", http.StatusOK)
 	f.master(t, f.Nodes...)
 }
 
@@ -120,14 +120,14 @@ func (f *failoverCluster) master(t *testing.T, asked ...*cluster.Node) *cluster.
 	return asked[at]
 }
 
-// awaitServing waits until /servingz answers with a code, and returns its text.
-func (f *failoverCluster) awaitServing(t *testing.T, n *cluster.Node, want int) string {
+// awaitPage waits until a page answers with a code, and returns its text.
+func awaitPage(t *testing.T, n *cluster.Node, path string, want int) string {
 	t.Helper()
 	var body []byte
-	ctx := within(t, time.Minute, "waiting for /servingz")
+	ctx := within(t, time.Minute, "waiting for "+path)
 	until(ctx, t, func() bool {
 		var code int
-		body, code, _ = n.HTTP(ctx, "/servingz")
+		body, code, _ = n.HTTP(ctx, path)
 		return code == want
 	}, func() string { return string(body) })
 	return string(body)
@@ -147,11 +147,12 @@ func (f *failoverCluster) cut(*testing.T) {
 // returns for each application how long after the fault its work went on.
 func (f *failoverCluster) survive(t *testing.T, libraries []applicationKind, fault func(*testing.T)) map[string]time.Duration {
 	t.Helper()
+	awaitPage(t, f.victim, "/leadingz", http.StatusOK) // so HAProxy chooses it
 	var all []*application
 	for _, l := range libraries {
 		bySentinel, byProxy := &application{name: l.name + " by Sentinel"}, &application{name: l.name + " through HAProxy"}
 		l.start(t, bySentinel, f.sentinels())
-		l.start(t, byProxy, []string{startHAProxy(t, append([]*cluster.Node{f.victim}, f.others()...))})
+		l.start(t, byProxy, []string{startHAProxy(t, f.Nodes)})
 		bySentinel.await(t, time.Time{})
 		byProxy.await(t, time.Time{})
 		all = append(all, bySentinel, byProxy)

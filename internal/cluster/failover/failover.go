@@ -140,6 +140,25 @@ func available(s *wire.NodeStatus) bool {
 	return s.Failover.Role != wire.RoleUnable && !s.Closing && !s.DiskStalled
 }
 
+// Agreed returns the master if all connected members that can serve name it, and otherwise zero.
+func Agreed(members []Member) (master ident.NodeID) {
+	var epoch uint64
+	for _, m := range members {
+		s := m.Status
+		if s == nil || !available(s) {
+			continue
+		}
+		own := s.Failover
+		if own.Role == wire.RoleSearching || epoch != 0 && own.Epoch != epoch || own.Role == wire.RoleMaster && !master.IsZero() {
+			return ident.NodeID{}
+		}
+		if epoch = own.Epoch; own.Role == wire.RoleMaster {
+			master = m.ID
+		}
+	}
+	return master
+}
+
 // rank orders nodes by a number, and then by their identifiers. The zero value is below all nodes.
 type rank struct {
 	by uint64

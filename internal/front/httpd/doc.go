@@ -1,6 +1,6 @@
 // Package httpd serves the HTTP endpoints of a node: /metrics for Prometheus, /healthz (the process is alive),
 // /readyz (this node has its replicas and can serve requests; the state of other nodes does not matter),
-// /servingz (it also reaches the data now, so a load balancer may send it clients), and
+// /servingz (it also reaches the data now, so a load balancer may send it clients), /leadingz (it also leads a tablet), and
 // /expendable (the cluster tolerates the loss of this node). Package web adds the pages for browsers.
 //
 // It owns the paths, the HTTP server with its limits, and the format of metrics. The metrics themselves belong to the

@@ -32,6 +32,8 @@ type Config struct {
 	// Serving returns nil if clients should use the node now, or the reason why not. It is called like Ready. If it is
 	// nil, Ready answers.
 	Serving func() error
+	// Leading is like Serving, but the node must also lead a tablet. If it is nil, Serving answers.
+	Leading func() error
 	// Expendable returns nil if the cluster tolerates the loss of this node, or the reason why it does not. It may
 	// query other nodes for a few seconds. If it is nil, the node is never expendable. A caveat tells what fails all the same.
 	Expendable func(context.Context) (caveat string, err error)
@@ -67,7 +69,9 @@ func Handler(cfg Config) http.Handler {
 	if cfg.Serving == nil {
 		cfg.Serving = cfg.Ready
 	}
-	ready, serving := &probe{ask: cfg.Ready}, &probe{ask: cfg.Serving}
+	if cfg.Leading == nil {
+		cfg.Leading = cfg.Serving
+	}
 	if cfg.Expendable == nil {
 		cfg.Expendable = func(context.Context) (string, error) { return "", errors.New("this node cannot tell") }
 	}
@@ -76,20 +80,9 @@ func Handler(cfg Config) http.Handler {
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
 		answer(w, http.StatusOK, "alive")
 	})
-	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
-		if err := ready.answer(); err != nil {
-			answer(w, http.StatusServiceUnavailable, "not ready: "+err.Error())
-			return
-		}
-		answer(w, http.StatusOK, "ready")
-	})
-	mux.HandleFunc("GET /servingz", func(w http.ResponseWriter, _ *http.Request) {
-		if err := serving.answer(); err != nil {
-			answer(w, http.StatusServiceUnavailable, "not serving: "+err.Error())
-			return
-		}
-		answer(w, http.StatusOK, "serving")
-	})
+	mux.HandleFunc("GET /readyz", check("ready", cfg.Ready))
+	mux.HandleFunc("GET /servingz", check("serving", cfg.Serving))
+	mux.HandleFunc("GET /leadingz", check("leading", cfg.Leading))
 	mux.HandleFunc("GET /expendable", func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithTimeout(r.Context(), expendableTimeout)
 		defer cancel()
@@ -111,9 +104,21 @@ func Handler(cfg Config) http.Handler {
 		return mux
 	}
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) {
-		answer(w, http.StatusOK, "a Quord node: /metrics /healthz /readyz /servingz /expendable")
+		answer(w, http.StatusOK, "a Quord node: /metrics /healthz /readyz /servingz /leadingz /expendable")
 	})
 	return mux
+}
+
+// check returns the handler of a page that tells whether the node is in a state.
+func check(state string, ask func() error) http.HandlerFunc {
+	p := &probe{ask: ask}
+	return func(w http.ResponseWriter, _ *http.Request) {
+		if err := p.answer(); err != nil {
+			answer(w, http.StatusServiceUnavailable, "not "+state+": "+err.Error())
+			return
+		}
+		answer(w, http.StatusOK, state)
+	}
 }
 
 func answer(w http.ResponseWriter, code int, text string) {

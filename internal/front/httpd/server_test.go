@@ -36,6 +36,13 @@ func TestHealthAndReadiness(t *testing.T) {
 	if code, body := get(t, h, "GET", "/readyz"); code != 503 || !strings.Contains(body, why.Error()) {
 		t.Errorf("not ready: %d %q", code, body)
 	}
+	follower := Handler(Config{Leading: func() error { return errors.New("no tablet") }})
+	if code, body := get(t, follower, "GET", "/leadingz"); code != 503 || body != "not leading: no tablet\n" {
+		t.Errorf("not leading: %d %q", code, body)
+	}
+	if code, _ := get(t, follower, "GET", "/servingz"); code != 200 {
+		t.Errorf("serving but not leading: /servingz answers %d", code)
+	}
 	// A preStop hook stops the node only after status 200.
 	if code, body := get(t, h, "GET", "/expendable"); code != 503 || !strings.HasPrefix(body, "not expendable: ") {
 		t.Errorf("without Expendable: %d %q", code, body)

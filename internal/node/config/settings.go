@@ -81,7 +81,7 @@ var settings = []setting{
 		set: func(s *Serve, v string) error { return setAddr(&s.PeerAddr, v) },
 	},
 	{
-		key: "http-addr", kind: "HOST:PORT", unset: "host of addr, port + 1000", usage: `the console, /metrics, /healthz, /readyz, /servingz and /expendable; "" switches it off`,
+		key: "http-addr", kind: "HOST:PORT", unset: "host of addr, port + 1000", usage: `the console, /metrics, /healthz, /readyz, /servingz, /leadingz and /expendable; "" switches it off`,
 		set: func(s *Serve, v string) error { return setOptionalAddr(&s.HTTPAddr, v) },
 	},
 	{

@@ -25,6 +25,8 @@ const (
 	maxShown = 276
 	// A leader is far if it needs farFactor times as long for a majority as another replica would, and farMargin longer.
 	farFactor, farMargin = 3, 10 * time.Millisecond
+	// unreachable is the round trip to a node without a known link.
+	unreachable = time.Hour
 )
 
 // Report collects the statuses of the members.
@@ -34,6 +36,7 @@ type Report struct {
 	Describe func(ident.NodeID) string
 
 	links      map[pair]link
+	leader     ident.NodeID // of some tablet
 	ledOutside int          // tablets led outside the leader zones
 	master     ident.NodeID // the Sentinel's master, if it is outside them
 }
@@ -66,6 +69,9 @@ func (r *Report) Add(node ident.NodeID, s *wire.NodeStatus) {
 			l.roundTrip, l.rate = min(l.roundTrip, other.roundTrip), min(cmp.Or(l.rate, other.rate), cmp.Or(other.rate, l.rate))
 		}
 		r.links[l.pair] = l
+	}
+	if s.Leads > 0 {
+		r.leader = node
 	}
 	if r.Registry.Settings().LeaderZones != "" && !r.Registry.InLeaderZone(node) {
 		r.ledOutside += int(s.Leads)
@@ -117,23 +123,26 @@ func millis(d time.Duration) string {
 	return fmt.Sprintf("%d ms", max(d.Round(time.Millisecond).Milliseconds(), 1))
 }
 
-// farLeader describes the first tablet whose first target is far from a majority, or returns "".
+// farLeader describes the first tablet whose first target is far from a majority, or returns "". Of a cluster's only tablet it takes the
+// leader instead, which may be the master of the Sentinels.
 func (r *Report) farLeader(placed *placement.Map) string {
 	var targets []ident.NodeID
 	for t := range r.Registry.Slots().Tablets() {
 		targets = placed.AppendTargets(targets[:0], t)
-		times := r.majorityTimes(targets)
-		if times == nil {
+		if i := slices.Index(targets, r.leader); i > 0 && r.Registry.Slots().Len() == 1 {
+			targets[0], targets[i] = targets[i], targets[0]
+		}
+		times, known := r.majorityTimes(targets, targets)
+		if !known || len(targets) < 3 {
 			continue
 		}
 		best := slices.Min(times)
-		isFar := func(d time.Duration) bool { return d > farFactor*best && d > best+farMargin }
-		if !isFar(times[0]) {
+		if !isFar(times[0], best) {
 			continue
 		}
 		var near []string
 		for i, node := range targets {
-			if !isFar(times[i]) {
+			if !isFar(times[i], best) {
 				near = append(near, r.Registry.Zone(node))
 			}
 		}
@@ -147,23 +156,31 @@ func (r *Report) farLeader(placed *placement.Map) string {
 	return ""
 }
 
-// majorityTimes returns for each node of a group how long it would wait for a majority. It returns nil if a link is unknown, and for
-// fewer than three nodes.
-func (r *Report) majorityTimes(group []ident.NodeID) (times []time.Duration) {
-	if len(group) < 3 {
-		return nil
+func isFar(d, best time.Duration) bool { return d > farFactor*best && d > best+farMargin }
+
+// Near returns the candidates that would not be far leaders of a group, compared with the best candidate.
+func (r *Report) Near(candidates, group []ident.NodeID) (near []ident.NodeID) {
+	times, _ := r.majorityTimes(candidates, group)
+	for i, node := range candidates {
+		if !isFar(times[i], slices.Min(times)) {
+			near = append(near, node)
+		}
 	}
-	trips := make([]time.Duration, len(group))
-	for _, leader := range group {
+	return near
+}
+
+// majorityTimes returns how long each of some leaders would wait for a majority of a group, and whether all their links are known.
+func (r *Report) majorityTimes(leaders, group []ident.NodeID) (times []time.Duration, known bool) {
+	trips, known := make([]time.Duration, len(group)), true
+	for _, leader := range leaders {
 		for i, other := range group {
-			l, known := r.links[pairOf(leader, other)]
-			if !known && other != leader {
-				return nil
+			l, ok := r.links[pairOf(leader, other)]
+			if trips[i] = l.roundTrip; !ok && other != leader {
+				trips[i], known = unreachable, false
 			}
-			trips[i] = l.roundTrip
 		}
 		slices.Sort(trips)
 		times = append(times, trips[len(group)/2])
 	}
-	return times
+	return times, known
 }
