@@ -163,7 +163,7 @@ func TestConsoleShowsData(t *testing.T) {
 	}
 
 	events, rest := v.firstBeat()
-	for name, want := range map[string]string{"members": m.addr, "positions": m.node.self.Short(), "tablets": `"slots":[0,`, "refused": "{}"} {
+	for name, want := range map[string]string{"members": m.addr, "positions": m.node.self.Short(), "tablets": `"slots":[0,`, "warnings": "[]", "refused": "{}"} {
 		if !strings.Contains(events[name], want) {
 			t.Errorf("the event %s lacks %s: %s", name, want, events[name])
 		}

@@ -67,13 +67,7 @@ func quordStatus(c *session, _ [][]byte, out []byte) []byte {
 	}
 	hidesPrefix := func(p admin.Prefix) bool { return !mayReadPrefix(&c.rights.now().Rights, p.Prefix) }
 	return s.operator.Status(s.ctx, out, func(status *admin.Status) {
-		if s.repeatsEvents() {
-			status.Warnings = append(slices.Clip(status.Warnings), repeatedEventsWarning)
-		}
-		all := s.ownActivity()
-		all.add(s.othersHotKeys.ask(s.backend))
-		all.latency.Explain(status, s.params.Load().objective)
-		keys := slices.DeleteFunc(hot.Sum(all.keys), func(k admin.HotKey) bool { return hides(k.Database, k.Key) })
+		keys := slices.DeleteFunc(hot.Sum(s.explainClients(status).keys), func(k admin.HotKey) bool { return hides(k.Database, k.Key) })
 		status.HotKeys = hot.First(keys, shownHotKeys)
 		if largest := status.LargestCollection; largest != nil && hides(largest.Database, largest.Key) {
 			status.LargestCollection = nil
@@ -94,6 +88,24 @@ func quordStatus(c *session, _ [][]byte, out []byte) []byte {
 			f.Proposed = slices.DeleteFunc(f.Proposed, func(p admin.Prefix) bool { return hidesPrefix(p) })
 		}
 	})
+}
+
+// explainClients adds the latency of all nodes to a status, and the warnings that concern clients. It returns the activity of all nodes.
+func (s *Server) explainClients(status *admin.Status) *activity {
+	if s.repeatsEvents() {
+		status.Warnings = append(slices.Clip(status.Warnings), repeatedEventsWarning)
+	}
+	all := s.ownActivity()
+	all.add(s.othersHotKeys.ask(s.backend))
+	all.latency.Explain(status, s.params.Load().objective)
+	return all
+}
+
+// Warnings returns those that QUORD.STATUS adds to the status of the node. It asks all other nodes. No warning names a key.
+func (s *Server) Warnings() []string {
+	status := admin.Status{Warnings: []string{}}
+	s.explainClients(&status)
+	return status.Warnings
 }
 
 // activity is the part of the status that the sessions of some nodes report.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/front/latency"
 	"github.com/quorddb/quord/internal/serving/hot"
 )
 
@@ -117,6 +118,25 @@ func TestTheStatusDoesNotWaitForASilentNode(t *testing.T) {
 	}
 	close(backend.signal)
 	awaitThat(t, "the keys of the other node", func() bool { got := o.ask(backend).keys; return len(got) == 1 && got[0] == key })
+}
+
+// The console warns of a missed objective as the status does.
+func TestWarningsOfLateRequests(t *testing.T) {
+	t.Parallel()
+	s := newTestServer(t, Config{}, newFakeNode(t, 1))
+	if got := s.Warnings(); len(got) > 0 {
+		t.Errorf("without requests: %q", got)
+	}
+	for range 4 {
+		s.latency.Tick()
+		for range 10 {
+			s.latency.Add(latency.Write, time.Second, time.Millisecond)
+		}
+	}
+	got := s.Warnings()
+	if len(got) != 1 || !strings.Contains(got[0], "latency-objective") || !strings.Contains(s.dial().do("QUORD.STATUS"), got[0]) {
+		t.Errorf("after late writes: %q", got)
+	}
 }
 
 func TestTheStatusNamesOnlyKeysThatTheUserMayRead(t *testing.T) {

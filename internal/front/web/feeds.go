@@ -92,5 +92,9 @@ func (c *Console) newFeeds() []*feed {
 			tablets, err := node.Tablets(ctx)
 			return inRingOrder(tablets), keepFor(len(tablets), 512), err
 		}},
+		// These warnings are not part of "health", because they cost a question to all nodes, which only an open page is worth.
+		{name: "warnings", right: "QUORD.STATUS", read: func(context.Context) (any, time.Duration, error) {
+			return c.cfg.Server().Warnings(), 5 * keepFor(int(c.members.Load()), 100), nil
+		}},
 	}
 }

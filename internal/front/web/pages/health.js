@@ -87,7 +87,7 @@ export function describeHealth() {
   const [tone, title] = status.healthy ? ["good", "Healthy"] : status.tablets.unavailable ? ["bad", "Some keys are unavailable"] : ["warn", "Not healthy"];
   const waiting = (status.workers ?? []).filter((w) => w.state === "waiting").map((w) => `${w.name}: ${w.why}`);
   const reasons = status.why.filter((text) => status.tablets.unavailable || !text.includes("If it is gone for good")); // advice says the same, with the time left
-  const remarks = [...reasons, ...(status.warnings ?? []), ...waiting, status.empty_nodes?.why ?? "", status.upgrade.next_step].filter(Boolean);
+  const remarks = [...reasons, ...(status.warnings ?? []), ...state.warnings, ...waiting, status.empty_nodes?.why ?? "", status.upgrade.next_step].filter(Boolean);
   return [
     html("h1", { class: tone }, html("span", { class: "dot" }), title),
     status.healthy && note("Every tablet has a leader and all its replicas."),

@@ -5,7 +5,7 @@ const hourOfSamples = 720;
 const maxSilence = 12e3;
 
 /** @type {State} */
-export const state = { self: "", beat: Date.now(), samples: [], positions: {}, tablets: [], changes: [], proposed: [], refused: {} };
+export const state = { self: "", beat: Date.now(), samples: [], positions: {}, tablets: [], changes: [], proposed: [], warnings: [], refused: {} };
 
 /**
  * Opens the stream, and returns the function that closes it. The stream also closes itself before it calls ended.
@@ -26,7 +26,7 @@ export function listen(changed, ended) {
     ended();
   }
   source.addEventListener("error", end);
-  for (const name of ["beat", "samples", "health", "members", "positions", "tablets", "changes", "proposed", "refused"]) {
+  for (const name of ["beat", "samples", "health", "members", "positions", "tablets", "warnings", "changes", "proposed", "refused"]) {
     source.addEventListener(name, (event) => {
       clearTimeout(silence);
       silence = setTimeout(end, maxSilence);

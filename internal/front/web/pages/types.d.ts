@@ -74,7 +74,7 @@ interface Usage { databases: PrefixUsage[]; share: number; missing_tablets: { ta
 /** The latest event of each kind, and the id of the node that sends them. */
 interface State {
   self: string; beat: number; samples: Sample[]; health?: Health; members?: Members; positions: Record<string, number[]>;
-  tablets: Tablet[]; changes: ClusterEvent[]; proposed: string[]; refused: Record<string, string>;
+  tablets: Tablet[]; changes: ClusterEvent[]; proposed: string[]; warnings: string[]; refused: Record<string, string>;
 }
 /** A view draws the state after each change. It calls open when the visitor enters it. */
 interface View { draw(): void; open?(): void }
