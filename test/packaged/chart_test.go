@@ -14,6 +14,7 @@ import (
 	"os/exec"
 	"reflect"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -37,6 +38,7 @@ type object struct {
 		Template    struct {
 			Spec struct {
 				Containers []podContainer
+				Volumes    []volume
 				Grace      int `yaml:"terminationGracePeriodSeconds"`
 			}
 		}
@@ -54,6 +56,10 @@ type podContainer struct {
 			Secret struct{ Name, Key string } `yaml:"secretKeyRef"`
 		} `yaml:"valueFrom"`
 	}
+	Mounts []struct {
+		Name string
+		Path string `yaml:"mountPath"`
+	} `yaml:"volumeMounts"`
 	Ports []struct {
 		Name   string
 		Number int `yaml:"containerPort"`
@@ -65,6 +71,14 @@ type podContainer struct {
 		PreStop struct {
 			Exec struct{ Command []string }
 		} `yaml:"preStop"`
+	}
+}
+
+type volume struct {
+	Name   string
+	Secret struct {
+		Name  string `yaml:"secretName"`
+		Items []struct{ Key, Path string }
 	}
 }
 
@@ -120,7 +134,17 @@ var reference = regexp.MustCompile(`\$\$|\$\(\w+\)`)
 
 // addPod adds the next pod of the StatefulSet to the network.
 func (r rendered) addPod(n *network) *container {
+	service := r["StatefulSet quord"].Spec.ServiceName
+	if r["Service "+service].Spec.ClusterIP != "None" {
+		n.t.Fatalf("no headless service %s gives the pods their names", service)
+	}
 	pod := fmt.Sprint("quord-", len(n.containers))
+	return r.addPodOf(n, "StatefulSet quord", pod, fmt.Sprintf("%s.%s.%s.svc.cluster.local", pod, service, namespace))
+}
+
+// addPodOf adds a pod of any object to the network, with the files of its Secrets.
+func (r rendered) addPodOf(n *network, owner, pod, host string) *container {
+	spec := r[owner].Spec.Template.Spec
 	fields := map[string]string{"metadata.name": pod, "metadata.labels['topology.kubernetes.io/zone']": fmt.Sprint("zone", len(n.containers)%3)}
 	values := map[string]string{"$$": "$"}
 	expand := func(text string) string {
@@ -128,7 +152,7 @@ func (r rendered) addPod(n *network) *container {
 	}
 	// The chart switches these off, but a pod must also start with them.
 	env := []string{"QUORD_CLIENT_SERVICE_HOST=10.96.0.7", "QUORD_CLIENT_PORT=tcp://10.96.0.7:6379"}
-	for _, v := range r.container().Env {
+	for _, v := range spec.Containers[0].Env {
 		value := expand(v.Value) + fields[v.From.Field.Path]
 		if s := v.From.Secret; s.Name != "" {
 			value = r.secret(n.t, s.Name, s.Key)
@@ -137,14 +161,22 @@ func (r rendered) addPod(n *network) *container {
 		env = append(env, v.Name+"="+value)
 	}
 	var args []string
-	for _, arg := range r.container().Args {
+	for _, arg := range spec.Containers[0].Args {
 		args = append(args, expand(arg))
 	}
-	service := r["StatefulSet quord"].Spec.ServiceName
-	if r["Service "+service].Spec.ClusterIP != "None" {
-		n.t.Fatalf("no headless service %s gives the pods their names", service)
+	c := n.add(host, args, env)
+	for _, mount := range spec.Containers[0].Mounts {
+		i := slices.IndexFunc(spec.Volumes, func(v volume) bool { return v.Name == mount.Name })
+		if i < 0 { // a claim
+			continue
+		}
+		secret := spec.Volumes[i].Secret
+		for _, item := range secret.Items {
+			must(n.t, os.MkdirAll(c.root+mount.Path, 0o755))
+			must(n.t, os.WriteFile(c.root+mount.Path+"/"+item.Path, []byte(r.secret(n.t, secret.Name, item.Key)), 0o644))
+		}
 	}
-	return n.add(fmt.Sprintf("%s.%s.%s.svc.cluster.local", pod, service, namespace), args, env)
+	return c
 }
 
 // awaitProbes waits until every pod passes the three probes.
@@ -297,6 +329,7 @@ func TestChartOfOneNode(t *testing.T) {
 func TestChartRefusesWrongValues(t *testing.T) {
 	for values, want := range map[string]string{
 		"replicaCount=1": "below initialNodes", "replicas=5": "replicas", "antiAffinity=hard": "antiAffinity", "settings.a.b=c": "settings",
+		"tls.clientCA=a": "clientCA", "tls.clientCASecret=a,tls.clientSecret=b,archive.destination=s3://b/p": "tls.nodeCASecret",
 	} {
 		if said, err := helmTemplate(t, values); err == nil || !strings.Contains(said, want) {
 			t.Errorf("%s: want an error about %s, got %v", values, want, err)

@@ -18,6 +18,15 @@ existingSecret: ""
 # Settings of `quord serve` by the names of their flags, such as `max-clients: 20000`.
 settings: {}
 
+# Names of Secrets for client certificates.
+tls:
+  # Its ca.crt has the authorities of the clients. The nodes then require a certificate, except from the probes and within their pod.
+  clientCASecret: ""
+  # Its tls.crt and tls.key are the client certificate of the archive and the standby. The nodes' pods have them too, in /tls/client.
+  clientSecret: ""
+  # Its ca.crt is the output of `quord ca`. The archive and the standby then use TLS, and need a restart when that file changes.
+  nodeCASecret: ""
+
 storage:
   # To enlarge the disks, raise it. `helm upgrade` then names two commands that have to come first.
   size: 10Gi
@@ -43,7 +52,7 @@ archive:
   secret: ""
   # The number of daily backups that are kept.
   keep: 7
-  # Further flags, such as --to=age1... for encryption, or --cacert=FILE with extraVolumes.
+  # Further flags, such as --to=age1... for encryption.
   flags: []
   resources:
     requests: {cpu: 100m, memory: 256Mi}
@@ -65,7 +74,7 @@ nodeSelector: {}
 tolerations: []
 podAnnotations: {}
 priorityClassName: ""
-# For certificates, and for variables from other Secrets.
+# For the nodes' own certificates, and for variables from other Secrets.
 extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []

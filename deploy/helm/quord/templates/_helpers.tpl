@@ -35,6 +35,15 @@ labels: {{ include "quord.selector" . }}
 {{- end -}}
 {{- end -}}
 
+{{/* A volume as JSON, from a list: its name, a Secret, and the keys to show. The Secret of an authority may also have its private key. */}}
+{{- define "quord.secretVolume" -}}
+{{- $items := list -}}
+{{- range slice . 2 -}}
+{{- $items = append $items (dict "key" . "path" .) -}}
+{{- end -}}
+{{ toJson (dict "name" (index . 0) "secret" (dict "secretName" (index . 1) "items" $items)) }}
+{{- end -}}
+
 {{/* The variable for a key of the settings. */}}
 {{- define "quord.variable" -}}
 QUORD_{{ . | upper | replace "-" "_" }}
@@ -47,6 +56,10 @@ a certificate or other names: a node refuses tls-name beside tls-cert.
 {{- define "quord.tlsNames" -}}
 {{- $service := printf "%s.%s" (include "quord.name" .) .Release.Namespace -}}
 {{- $names := list (include "quord.name" .) $service (printf "%s.svc" $service) (printf "%s.svc.%s" $service .Values.clusterDomain) -}}
+{{- if (.Values.tls | default dict).clientCASecret -}}
+{{- /* Verbs in another pod need TLS then, and the manual gives them this short name. */ -}}
+{{- $names = append $names (printf "$(POD_NAME).%s-peers" (include "quord.name" .)) -}}
+{{- end -}}
 {{- $given := list -}}
 {{- range $name, $value := .Values.settings -}}
 {{- if ne (include "quord.variable" $name) "QUORD_TLS_NAME" -}}

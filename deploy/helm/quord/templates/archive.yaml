@@ -8,6 +8,21 @@
 {{- $labels := printf "{app.kubernetes.io/name: quord-%s, app.kubernetes.io/instance: %q}" $name $.Release.Name -}}
 {{- $mounts := $.Values.extraVolumeMounts -}}
 {{- $volumes := $.Values.extraVolumes -}}
+{{- $tls := $.Values.tls | default dict -}}
+{{- $optional := dig "tls-client-optional" false ($.Values.settings | default dict) | toString | eq "true" -}}
+{{- if and $tls.clientCASecret (not $optional) (not (and $tls.clientSecret $tls.nodeCASecret)) -}}
+{{- fail (printf "the nodes require client certificates, so the %s needs tls.clientSecret and tls.nodeCASecret" $name) -}}
+{{- end -}}
+{{- with $tls.nodeCASecret -}}
+{{- $mounts = append $mounts (dict "name" "tls-node-ca" "mountPath" "/tls/node-ca" "readOnly" true) -}}
+{{- $volumes = append $volumes (include "quord.secretVolume" (list "tls-node-ca" . "ca.crt") | fromJson) -}}
+{{- end -}}
+{{- /* A certificate makes a verb use TLS, which fails without the nodes' authority. */ -}}
+{{- $certified := and $tls.nodeCASecret $tls.clientSecret -}}
+{{- if $certified -}}
+{{- $mounts = append $mounts (dict "name" "tls-client" "mountPath" "/tls/client" "readOnly" true) -}}
+{{- $volumes = append $volumes (include "quord.secretVolume" (list "tls-client" $tls.clientSecret "tls.crt" "tls.key") | fromJson) -}}
+{{- end -}}
 {{- if $follows -}}
 {{- /* The follower keeps all keys in temporary files. */ -}}
 {{- $mounts = append $mounts (dict "name" "follower-files" "mountPath" "/tmp") -}}
@@ -62,6 +77,13 @@ spec:
         {{- end }}
         env:
         - {name: QUORD_PASSWORD, valueFrom: {secretKeyRef: {name: {{ include "quord.secret" $ | quote }}, key: password}}}
+        {{- if $tls.nodeCASecret }}
+        - {name: QUORD_CACERT, value: /tls/node-ca/ca.crt}
+        {{- end }}
+        {{- if $certified }}
+        - {name: QUORD_CLIENT_CERT, value: /tls/client/tls.crt}
+        - {name: QUORD_CLIENT_KEY, value: /tls/client/tls.key}
+        {{- end }}
         {{- with $pod.secret }}
         envFrom:
         - secretRef: {name: {{ quote . }}}

@@ -3,6 +3,7 @@
 {{- $stays := and $waits (ge (int (dig "replicas" 3 (.Values.settings | default dict))) 3) (gt (int .Values.stopWaitSeconds) 0) -}}
 {{- /* `helm upgrade --reuse-values` brings no default for a value that the installed chart lacks. */ -}}
 {{- $needed := ternary .Values.neededWaitSeconds 86400 (hasKey .Values "neededWaitSeconds") -}}
+{{- $tls := .Values.tls | default dict -}}
 {{- $tlsNames := include "quord.tlsNames" . -}}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -78,6 +79,9 @@ spec:
         {{- if $tlsNames }}
         - {name: QUORD_TLS_NAME, value: {{ quote $tlsNames }}}
         {{- end }}
+        {{- if $tls.clientCASecret }}
+        - {name: QUORD_TLS_CLIENT_CA, value: /tls/client-ca/ca.crt}
+        {{- end }}
         {{- range $name, $value := .Values.settings }}
         {{- if not (and $tlsNames (eq (include "quord.variable" $name) "QUORD_TLS_NAME")) }}
         - {name: {{ include "quord.variable" $name }}, value: {{ ternary $value (toJson $value) (kindIs "string" $value) | replace "$" "$$" | quote }}}
@@ -138,11 +142,23 @@ spec:
         volumeMounts:
         - {name: data, mountPath: /data}
         - {name: tmp, mountPath: /tmp}
+        {{- if $tls.clientCASecret }}
+        - {name: tls-client-ca, mountPath: /tls/client-ca, readOnly: true}
+        {{- end }}
+        {{- if $tls.clientSecret }}
+        - {name: tls-client, mountPath: /tls/client, readOnly: true}
+        {{- end }}
         {{- range .Values.extraVolumeMounts }}
         - {{ toJson . }}
         {{- end }}
       volumes:
       - {name: tmp, emptyDir: {}}
+      {{- with $tls.clientCASecret }}
+      - {{ include "quord.secretVolume" (list "tls-client-ca" . "ca.crt") }}
+      {{- end }}
+      {{- with $tls.clientSecret }}
+      - {{ include "quord.secretVolume" (list "tls-client" . "tls.crt" "tls.key") }}
+      {{- end }}
       {{- range .Values.extraVolumes }}
       - {{ toJson . }}
       {{- end }}
