@@ -60,7 +60,7 @@ func (a *app) dev() *cobra.Command {
 	var asJSON bool
 	cmd := &cobra.Command{
 		Use:   "dev",
-		Short: "A ring of processes on this machine, until Ctrl-C",
+		Short: "Run a cluster on this machine, until Ctrl-C",
 		Long: "Start several nodes on loopback addresses and print how to connect. Ctrl-C stops all of them.\n" +
 			"Redis clients use --port and the following ports, nodes the same plus 10000, and HTTP the same plus 1000,\n" +
 			"cluster-aware Redis clients the same plus 2000. The Sentinels are at the same plus 3000, and name the same plus 4000.\n" +

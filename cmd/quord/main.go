@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -120,12 +121,14 @@ func (a *app) root() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "quord VERB",
 		Short: "One big Redis that does not lose writes",
-		Long: "Quord keeps keys on several nodes that stand on a ring. Any Redis client works with any node.\n" +
+		Long: "One big Redis that does not lose writes. Start one binary on each machine, and any Redis client can use any key\n" +
+			"through any node. A write is acknowledged only when a majority of its replicas has it on disk.\n\n" +
 			"Exit codes: 0 done, 1 failed, 2 wrong usage.",
-		Example: "  quord dev                                    a ring of three on this machine\n" +
-			"  quord serve --init                           the first node of a new cluster\n" +
+		Example: "  quord redis-server redis.conf                          one node in the place of your Redis\n" +
+			"  quord dev                                              a cluster of three nodes on this machine\n" +
+			"  quord serve --init                                     the first node of a new cluster\n" +
 			"  quord serve --join 10.0.0.1:16379 --token-file token   one more node, with a token of `quord token new`\n" +
-			"  quord serve --init --join A:16379,B:16379,C:16379   all nodes of a new cluster, with one command line",
+			"  quord serve --init --join A:16379,B:16379,C:16379      all nodes of a new cluster, with one command line",
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -139,10 +142,10 @@ func (a *app) root() *cobra.Command {
 			if like := cmd.SuggestionsFor(args[0]); len(like) > 0 {
 				hint = fmt.Sprintf(" (did you mean %s?)", strings.Join(like, " or "))
 			}
-			return usagef("unknown verb %q%s: allowed are %s", args[0], hint, verbs(cmd))
+			return usagef("unknown verb %q%s: allowed are %s", args[0], hint, verbsByGroup(cmd))
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return usagef("a verb is missing: allowed are %s", verbs(cmd))
+			return usagef("a verb is missing: allowed are %s", verbsByGroup(cmd))
 		},
 	}
 	root.Version = thisBuild().Version // for --version
@@ -231,6 +234,20 @@ func verbs(root *cobra.Command) string {
 		}
 	}
 	return strings.Join(names, " ")
+}
+
+// verbsByGroup lists the verbs with one line for each group of the help.
+func verbsByGroup(root *cobra.Command) string {
+	text := "these"
+	for _, group := range slices.Concat(root.Groups(), []*cobra.Group{{Title: "Others:"}}) {
+		text += fmt.Sprintf("\n  %-31s", group.Title)
+		for _, c := range root.Commands() {
+			if c.IsAvailableCommand() && c.GroupID == group.ID {
+				text += " " + c.Name()
+			}
+		}
+	}
+	return text
 }
 
 // args returns a usage error with the correct usage if the number of arguments is wrong.

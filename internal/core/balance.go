@@ -257,7 +257,7 @@ func (c *Core) reconcile(p *tabletState, targets []ident.NodeID, add int) {
 	w.checkedAt = c.now.Mono
 	if !slices.Equal(targets, w.nodes) {
 		w.nodes, w.since = targets, c.now.Mono
-		w.step, w.why = tablet.InProgress, "the wanted placement has changed and has to stay stable for a while"
+		w.step, w.why = tablet.InProgress, "it waits a moment before it moves, in case more nodes come or go"
 	}
 	if c.now.Mono < w.since+c.cfg.Settle {
 		return

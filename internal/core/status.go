@@ -321,7 +321,7 @@ func (c *Core) StatusInfo() admin.Status {
 	count(t.Total-leads-t.Unavailable, "tablet has", "tablets have", " a new leader, which has not reported yet")
 	count(t.UnderReplicated, "tablet lacks", "tablets lack", " replicas")
 	count(t.Moving, "tablet is", "tablets are", " being moved")
-	count(pending, "tablet has", "tablets have", " to be compared with the placement, which has changed")
+	count(pending, "tablet", "tablets", " may still move to other nodes, or get another leader")
 	count(out.Nodes.Suspect, "node does", "nodes do", " not answer")
 	advice := c.advice.Majority(t.Unavailable)
 	if advice == "" && t.Unavailable > 0 {

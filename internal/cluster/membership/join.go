@@ -187,7 +187,7 @@ func (m *Membership) markUp() {
 	case outside || !ok:
 	case self.State == registry.Up:
 		m.phase = phaseUp
-		m.log.Info("up: the ring has absorbed this node", "members", len(m.Registry().Members()))
+		m.log.Info("up: this node has joined the cluster", "members", len(m.Registry().Members()))
 	default:
 		m.setOwnState(registry.Up)
 	}
@@ -214,7 +214,7 @@ func (m *Membership) Joined() error {
 	case phaseAdmitted:
 		return errors.New("waiting to be admitted to the cluster")
 	case phaseRing:
-		return errors.New("waiting for the ring to absorb this node")
+		return errors.New("waiting for the other members to learn of this node")
 	case phaseRemoved:
 		return errors.New("this node has left the cluster")
 	default:

@@ -177,9 +177,9 @@ func (g *Group) handOverToRemaining(now time.Duration, voters, surplus []Replica
 		return InProgress, unreadyReason, true
 	}
 	if r, ok := g.askToLead(now, stays, able); ok {
-		return HandingOver, "to " + r.Node.Short() + ", as this replica is to go", true
+		return HandingOver, "to " + r.Node.Short() + ", because this replica is being removed", true
 	}
-	return Stuck, "this replica is to go and no other voter can lead at present", true
+	return Stuck, "this replica is being removed, and no other one can lead at present", true
 }
 
 // handOverToTarget transfers leadership to the first target that can lead, unless this replica is that target. After a transfer that
@@ -202,7 +202,7 @@ func (g *Group) handOverToTarget(now time.Duration, targets []ident.NodeID, able
 		}
 		switch {
 		case !g.caughtUp(r.ID):
-			return CatchingUp, "the first target is behind"
+			return CatchingUp, "the replica that should lead is behind"
 		case g.handover.pauses(now, r.ID):
 			return Settled, n.Short() + " has not taken over and is asked again later"
 		case g.handover.to != r.ID && g.unready(r):
@@ -210,7 +210,7 @@ func (g *Group) handOverToTarget(now time.Duration, targets []ident.NodeID, able
 		case g.handover.to != r.ID:
 			g.startHandover(now, r.ID)
 		}
-		return HandingOver, "to " + n.Short() + ", the first live target"
+		return HandingOver, "to " + n.Short() + ", which should lead"
 	}
 	return Settled, ""
 }

@@ -78,13 +78,13 @@ func (s Step) Continues() bool { return s != Settled && s != Waiting && s != Stu
 func (g *Group) Plan(now time.Duration, targets []ident.NodeID, live, able func(ident.NodeID) bool, add int, leaving ...ident.NodeID) (Step, string) {
 	d := &g.head.descriptor
 	if !g.Serving() || len(targets) == 0 {
-		return InProgress, "no leader with an entry of its own term"
+		return InProgress, "the leader is new, and not ready yet"
 	}
 	if d.Joint {
-		return InProgress, "a joint configuration is being left"
+		return InProgress, "a change of the replicas is being completed"
 	}
 	if d.HasFormer() {
-		return InProgress, "removed replicas are about to be dismissed"
+		return InProgress, "removed replicas are being deleted"
 	}
 	if g.plan.epoch > d.Epoch && now < g.plan.at+g.cfg.Links.Wait(changeTimeout, 2) {
 		return InProgress, "a change of the replicas is proposed"
@@ -142,13 +142,13 @@ func (g *Group) Plan(now time.Duration, targets []ident.NodeID, live, able func(
 		return step, why
 	}
 	if copying(behind, able) {
-		return CatchingUp, fmt.Sprintf("%d learners catch up", len(behind))
+		return CatchingUp, fmt.Sprintf("new replicas that are being filled: %d", len(behind))
 	}
 	if len(behind) > 0 {
-		return Stuck, "the learners' nodes do not answer or lack disk space"
+		return Stuck, "the nodes of the new replicas do not answer or lack disk space"
 	}
 	if len(missing) > 0 {
-		return Waiting, "the budget of transfers is used up"
+		return Waiting, "this node is copying too many other tablets"
 	}
 	g.plan.checkpoint.waiting = false // no change is wanted any more
 	step, why := g.handOverToTarget(now, targets, able)
@@ -178,9 +178,9 @@ func (g *Group) promote(
 		if after-len(out) == 2 && want > 2 {
 			switch {
 			case copying(behind, able):
-				return CatchingUp, "two voters would survive nothing: the next learner is awaited", true
+				return CatchingUp, "two replicas would survive no failure, so the change waits for a third", true
 			case len(missing) > 0:
-				return Waiting, "two voters would survive nothing, and the budget of transfers is used up", true
+				return Waiting, "the change waits for a third replica, but this node is copying too many other tablets", true
 			}
 		}
 	}

@@ -80,17 +80,26 @@ function families({ families: f }) {
   ];
 }
 
+/** @param {Status} status */
+function headline({ healthy, tablets: { unavailable, total } }) {
+  if (healthy) return ["good", "Healthy"];
+  if (!unavailable) return ["warn", "Not healthy"];
+  return ["bad", `${unavailable < total ? "Some" : "All"} keys are unavailable`];
+}
+
 /** @returns {Child[]} */
 export function describeHealth() {
   if (!state.health) return [note(state.refused.health ?? "Asking the node…")];
   const { status } = state.health;
-  const [tone, title] = status.healthy ? ["good", "Healthy"] : status.tablets.unavailable ? ["bad", "Some keys are unavailable"] : ["warn", "Not healthy"];
+  const [tone, title] = headline(status);
+  const hasLostNodes = status.nodes.suspect + status.nodes.down > 0;
   const waiting = (status.workers ?? []).filter((w) => w.state === "waiting").map((w) => `${w.name}: ${w.why}`);
   const reasons = status.why.filter((text) => status.tablets.unavailable || !text.includes("If it is gone for good")); // advice says the same, with the time left
   const remarks = [...reasons, ...(status.warnings ?? []), ...state.warnings, ...waiting, status.empty_nodes?.why ?? "", status.upgrade.next_step].filter(Boolean);
   return [
     html("h1", { class: tone }, html("span", { class: "dot" }), title),
     status.healthy && note("Every tablet has a leader and all its replicas."),
+    !status.healthy && hasLostNodes && !status.tablets.unavailable && note("All keys are still served: every tablet has a leader."),
     Boolean(status.backups.standby?.period) && note(...sentence("this cluster is a standby, and refuses writes until `quord standby promote`")),
     remarks.length > 0 && html("ul", {}, ...remarks.map((text) => html("li", {}, ...sentence(text)))),
     ...advice(),

@@ -13,6 +13,16 @@ const figure = (name, value, remark) => html("div", { class: "card" }, html("dt"
 /** @param {number} ms since 1970 */
 const since = (ms) => duration(Math.max(state.beat - ms, 1000));
 
+/**
+ * Only leaders count their keys.
+ * @param {Status["tablets"]} tablets
+ */
+function keyFigure({ keys, bytes: size, unavailable, total }) {
+  if (!unavailable) return figure("Keys", count(keys), `${bytes(size)} of data`);
+  if (unavailable >= total) return figure("Keys", "Unknown", "until a tablet has a leader");
+  return figure("Keys", `At least ${count(keys)}`, `${bytes(size)} of data, in the tablets with a leader`);
+}
+
 /** @param {Status} status */
 function figures({ nodes, tablets, backups: { latest, failed, archive, standby }, upgrade }) {
   /** @param {"reads" | "writes"} kind */
@@ -24,7 +34,7 @@ function figures({ nodes, tablets, backups: { latest, failed, archive, standby }
       `of the cluster ${standby.source.slice(0, 8)}${standby.period ? ", read-only" : ""}`),
     figure("Nodes up", `${nodes.up} of ${nodes.up + nodes.suspect + nodes.down}`, zones.size > 1 && `in ${zones.size} zones`),
     figure("Tablets", count(tablets.total), state.members && `${plural(state.members.replicas, "replica")} each`),
-    figure("Keys", count(tablets.keys), `${bytes(tablets.bytes)} of data${tablets.unavailable > 0 ? ", in the tablets with a leader" : ""}`),
+    keyFigure(tablets),
     state.tablets.length > 0 && figure("Reads / writes", `${rate("reads")} / ${rate("writes")}`, "a second, at the leaders"),
     figure("Version", versions.size === 1 ? oneLine([...versions][0]) : `${versions.size} versions`, `format ${upgrade.format}`),
     figure("Latest backup", latest ? `${since(latest.time_ms)} ago` : "None",
