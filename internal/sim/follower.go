@@ -32,6 +32,7 @@ type follower struct {
 	mirror   *mirror.Tablet
 	latest   map[uint32]uint64 // the index of each tablet's latest transaction
 	balances balances
+	written  diaryTexts
 	seams    *seams
 	// transactions counts those that were replayed, and busy the clients that wait for a reply.
 	transactions, busy int
@@ -52,7 +53,7 @@ var endsHistory = []string{"recover", "jump", "full"}
 // follow switches history on, and takes the first cursor.
 func (r *run) follow() *follower {
 	w := r.w
-	f := &follower{r: r, chance: w.generator("the reader of the feed"), mirror: mirror.New(slot.All), latest: map[uint32]uint64{}, balances: balances{}}
+	f := &follower{r: r, chance: w.generator("the reader of the feed"), mirror: mirror.New(slot.All), latest: map[uint32]uint64{}, balances: balances{}, written: diaryTexts{}}
 	f.seams = &seams{f: f, chance: w.generator("the backups")}
 	m, day := w.serving(f.chance), strconv.FormatInt((24*time.Hour).Milliseconds(), 10)
 	m.Do(func(c *core.Core) {
@@ -136,6 +137,9 @@ func (f *follower) take(read *feed.Read) {
 		if err := f.mirror.Replay(t); err != nil {
 			w.violate("the feed cannot be replayed: %v", err)
 		}
+		if c := f.written.add(t); c != nil {
+			w.violate("the feed hides an expiry: at %v, %q has the cause %q and the value %.100q", t.Position, c.Args, c.Cause, c.Value)
+		}
 		f.latest[t.Position.Tablet], f.transactions = t.Position.Index, f.transactions+1
 		if f.seams.feed = append(f.seams.feed, *t); !f.balances.add(t) {
 			w.violate("the feed shows a state that never was: after %v, the accounts have the sum %d", t.Position, f.balances.sum())
@@ -167,6 +171,29 @@ func (b balances) add(t *history.Transaction) bool {
 		}
 	}
 	return t.More || b.sum() == 0
+}
+
+// diaryTexts holds the diaries by their keys. No client deletes one.
+type diaryTexts map[string]string
+
+// add applies a transaction. It returns the first DEL of a diary that lacks its cause or its value, or that comes twice.
+func (d diaryTexts) add(t *history.Transaction) (wrong *history.Command) {
+	for i, c := range t.Commands {
+		if len(c.Args) < 2 || !strings.HasPrefix(string(c.Args[1]), diaryPrefix) {
+			continue
+		}
+		switch key := string(c.Args[1]); string(c.Args[0]) {
+		case "APPEND":
+			d[key] += string(c.Args[2])
+		case "DEL":
+			text, known := d[key]
+			if !known || c.Cause == history.NoCause || c.Cause == history.Expired && len(text) <= history.MaxValue && string(c.Value) != text {
+				return &t.Commands[i]
+			}
+			delete(d, key)
+		}
+	}
+	return nil
 }
 
 // bank is one client.

@@ -67,12 +67,12 @@ const (
 	awaitHistory = 3 * time.Second
 )
 
-// quordChanges implements QUORD.CHANGES cursor [BLOCK milliseconds] [MATCH pattern].
+// quordChanges implements QUORD.CHANGES cursor [BLOCK milliseconds] [MATCH pattern] [WITHCAUSES].
 func (c call) quordChanges(args [][]byte, out []byte) []byte {
 	if err := c.cfg.Node.Format().Require(format.History, "QUORD.CHANGES"); err != nil {
 		return resp.AppendError(out, "ERR "+err.Error())
 	}
-	block, pattern, problem := parseChanges(args[2:])
+	o, problem := parseChanges(args[2:], c.cfg.Node.Format())
 	if problem != "" {
 		return resp.AppendError(out, problem)
 	}
@@ -84,8 +84,8 @@ func (c call) quordChanges(args [][]byte, out []byte) []byte {
 		return resp.AppendError(out, "ERR "+err.Error())
 	}
 	h := c.cfg.NewHost()
-	for pause, end := leastPoll, time.Now().Add(block); ; {
-		r := feed.New(cursor, pattern)
+	for pause, end := leastPoll, time.Now().Add(o.block); ; {
+		r := feed.New(cursor, o.pattern)
 		for reads := r.Requests(h.Slots()); len(reads) > 0; reads = r.Requests(h.Slots()) {
 			fanout.AskLeaders(h, reads...)
 			r.Ended(reads)
@@ -99,38 +99,53 @@ func (c call) quordChanges(args [][]byte, out []byte) []byte {
 		case err != nil:
 			return resp.AppendError(out, err.Error())
 		case len(reply.Transactions) > 0 || left <= 0:
-			return reply.Append(out)
+			return o.appendReply(&reply, out)
 		case r.Passed():
 			cursor, pause = r.Cursor(), leastPoll
 		}
 		if !c.pause(min(pause, left)) {
-			return reply.Append(out)
+			return o.appendReply(&reply, out)
 		}
 		pause = min(2*pause, maxPoll)
 	}
 }
 
-// parseChanges parses the options of QUORD.CHANGES. problem is the text of an error, or empty.
-func parseChanges(words [][]byte) (block time.Duration, pattern []byte, problem string) {
-	for ; len(words) > 0; words = words[2:] {
+// changesOptions are the options of QUORD.CHANGES.
+type changesOptions struct {
+	block       time.Duration
+	pattern     []byte
+	appendReply func(*history.Reply, []byte) []byte
+}
+
+// parseChanges parses the options of QUORD.CHANGES in a cluster with a format. problem is the text of an error, or empty.
+func parseChanges(words [][]byte, f format.Number) (o changesOptions, problem string) {
+	o.appendReply = (*history.Reply).Append
+	for len(words) > 0 {
 		switch {
 		case len(words) > 1 && is(words[0], "block"):
 			millis, ok := resp.ParseInt(words[1])
 			if !ok || millis < 0 {
-				return 0, nil, "ERR BLOCK wants a number of milliseconds"
+				return o, "ERR BLOCK wants a number of milliseconds"
 			}
-			if block = maxBlock; millis > 0 {
-				block = time.Duration(min(millis, maxBlock.Milliseconds())) * time.Millisecond
+			if o.block, words = maxBlock, words[2:]; millis > 0 {
+				o.block = time.Duration(min(millis, maxBlock.Milliseconds())) * time.Millisecond
 			}
 		case len(words) > 1 && is(words[0], "match"):
-			if pattern = append([]byte{}, words[1]...); len(pattern) > eval.MaxPattern {
-				return 0, nil, eval.PatternTooLong(pattern)
+			if o.pattern, words = append([]byte{}, words[1]...), words[2:]; len(o.pattern) > eval.MaxPattern {
+				return o, eval.PatternTooLong(o.pattern)
 			}
+		case is(words[0], "withcauses"):
+			if err := f.Require(format.CausesOfRemovals, "WITHCAUSES"); err != nil {
+				return o, "ERR " + err.Error()
+			}
+			o.appendReply, words = (*history.Reply).AppendWithCauses, words[1:]
+		case f.Has(format.CausesOfRemovals):
+			return o, usageChanges + " [WITHCAUSES]"
 		default:
-			return 0, nil, usageChanges
+			return o, usageChanges
 		}
 	}
-	return block, pattern, ""
+	return o, ""
 }
 
 // pause waits for some time. It returns false if the node stops meanwhile.

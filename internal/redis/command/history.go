@@ -15,6 +15,7 @@ var historyCommands = []eval.Spec{{
 		{Name: "cursor", Type: "string"},
 		eval.Optional(eval.After("BLOCK", eval.Argument{Name: "milliseconds", Type: "integer"})),
 		eval.Optional(eval.After("MATCH", eval.Argument{Name: "pattern", Type: "pattern"})),
+		eval.Optional(eval.Word("WITHCAUSES")),
 	},
 }}
 

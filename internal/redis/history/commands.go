@@ -21,15 +21,33 @@ func BeginCommand[T ~string | ~[]byte](dst []byte, database uint8, name T, argum
 	return dst
 }
 
-// ReadCommand decodes a stored command. Its Args alias the reader's bytes, and are appended to words. The caller checks r for a failure.
+// The first byte of a stored command is its database, plus causeUnit times its Cause, plus hasValue if a value follows its words.
+const causeUnit, hasValue = record.Databases, 0x80
+
+// AddCause gives a cause to the stored DEL that ends commands and begins at start. It appends the value unless that is nil.
+func AddCause(commands []byte, start int, cause Cause, value []byte) []byte {
+	commands[start] += causeUnit * byte(cause)
+	if value == nil {
+		return commands
+	}
+	commands[start] |= hasValue
+	return codec.AppendBlob(commands, value)
+}
+
+// ReadCommand decodes a stored command. Its Args and its Value alias the reader's bytes, and the Args are appended to words. The caller
+// checks r for a failure.
 func ReadCommand(r *codec.Reader, words [][]byte) (c Command, more [][]byte) {
-	c.Database = r.Byte()
+	head := r.Byte()
+	c.Database, c.Cause = head%causeUnit, Cause(head&^hasValue/causeUnit)
 	first, n := len(words), r.Count(1)
-	if n == 0 || c.Database >= record.Databases {
+	if n == 0 || c.Cause != NoCause && (n != 2 || c.Cause.String() == "") || head&hasValue != 0 && c.Cause != Expired {
 		r.Fail()
 	}
 	for range n {
 		words = append(words, r.Blob())
+	}
+	if head&hasValue != 0 {
+		c.Value = r.Blob()
 	}
 	c.Args = words[first:len(words):len(words)]
 	return c, words

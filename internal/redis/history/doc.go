@@ -19,7 +19,12 @@
 //	transaction: [position, time, more, [command ...]]
 //	command:     [database, name, argument ...]
 //
-// A tablet stores a command as its database (1 byte), the number of its words, and each word with its length.
+// With WITHCAUSES, a transaction has a fifth element. It lists the commands with a Cause by their places, from 0:
+//
+//	[[place, cause] or [place, cause, value] ...]
+//
+// A tablet stores a command as its database (1 byte), the number of its words, and each word with its length. The DEL of one key may add
+// 16 times its Cause to the first byte. If 128 is added too, the value and its length follow the words.
 //
 // The package is pure.
 package history

@@ -50,7 +50,7 @@ func plain(v resp.Value) any {
 }
 
 var someReply = Reply{"cursor", 12, []Transaction{
-	{Position{0, 5}, 10, false, []Command{{3, [][]byte{[]byte("DEL"), {}}}}},
+	{Position{0, 5}, 10, false, []Command{{Database: 3, Args: [][]byte{[]byte("DEL"), {}}}}},
 	{Position{4096, 7}, 11, true, []Command{}},
 }}
 
@@ -64,9 +64,17 @@ func TestReply(t *testing.T) {
 
 func FuzzParseReply(f *testing.F) {
 	f.Add(someReply.Append(nil))
-	f.Fuzz(func(_ *testing.T, b []byte) {
-		if v, _, err := resp.Parse(b); err == nil {
-			_, _ = ParseReply(plain(v)) // it must not panic
+	f.Add(replyWithCauses.AppendWithCauses(nil))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		v, _, err := resp.Parse(b)
+		if err != nil {
+			return
+		}
+		if r, err := ParseReply(plain(v)); err == nil {
+			v, _, _ = resp.Parse(r.AppendWithCauses(nil))
+			if again, err := ParseReply(plain(v)); err != nil || !reflect.DeepEqual(again, r) {
+				t.Errorf("%+v became %+v, %v", r, again, err)
+			}
 		}
 	})
 }

@@ -17,8 +17,11 @@ func IsGap(text string) bool { return strings.HasPrefix(text, Gap+" ") }
 // Command is one change.
 type Command struct {
 	Database uint8
+	Cause    Cause
 	// Args are the name in upper case, and the arguments.
 	Args [][]byte
+	// Value is that of a short string that has expired, and otherwise nil.
+	Value []byte
 }
 
 // Transaction holds changes that happened together: those of one log entry, or of one batch across tablets. It may hold the commands,
@@ -43,8 +46,17 @@ type Reply struct {
 	Transactions []Transaction
 }
 
-// Append appends the reply in RESP.
-func (r *Reply) Append(out []byte) []byte {
+// Append appends the reply in RESP, without the causes and their values.
+func (r *Reply) Append(out []byte) []byte { return r.append(out, false) }
+
+// AppendWithCauses appends the reply to a call with WITHCAUSES.
+func (r *Reply) AppendWithCauses(out []byte) []byte { return r.append(out, true) }
+
+func (r *Reply) append(out []byte, withCauses bool) []byte {
+	fields := 4
+	if withCauses {
+		fields++
+	}
 	out = resp.AppendInt(resp.AppendBulk(resp.AppendArray(out, 3), r.Cursor), r.Until)
 	out = resp.AppendArray(out, len(r.Transactions))
 	var position [32]byte
@@ -53,13 +65,37 @@ func (r *Reply) Append(out []byte) []byte {
 		if t.More {
 			more = 1
 		}
-		out = resp.AppendBulk(resp.AppendArray(out, 4), t.Position.AppendText(position[:0]))
+		out = resp.AppendBulk(resp.AppendArray(out, fields), t.Position.AppendText(position[:0]))
 		out = resp.AppendArray(resp.AppendInt(resp.AppendInt(out, t.Time), more), len(t.Commands))
 		for _, c := range t.Commands {
 			out = resp.AppendInt(resp.AppendArray(out, 1+len(c.Args)), int64(c.Database))
 			for _, a := range c.Args {
 				out = resp.AppendBulk(out, a)
 			}
+		}
+		if withCauses {
+			out = appendCauses(out, t.Commands)
+		}
+	}
+	return out
+}
+
+func appendCauses(out []byte, commands []Command) []byte {
+	n := 0
+	for i := range commands {
+		if commands[i].Cause != NoCause {
+			n++
+		}
+	}
+	out = resp.AppendArray(out, n)
+	for i, c := range commands {
+		switch {
+		case c.Cause == NoCause:
+		case c.Value == nil:
+			out = resp.AppendBulk(resp.AppendInt(resp.AppendArray(out, 2), int64(i)), c.Cause.String())
+		default:
+			out = resp.AppendBulk(resp.AppendInt(resp.AppendArray(out, 3), int64(i)), c.Cause.String())
+			out = resp.AppendBulk(out, c.Value)
 		}
 	}
 	return out
@@ -68,8 +104,8 @@ func (r *Reply) Append(out []byte) []byte {
 // ErrReply is returned for a value that is no reply of QUORD.CHANGES.
 var ErrReply = errors.New("the reply of QUORD.CHANGES has an unknown form")
 
-// ParseReply converts a reply that a client has read into arrays ([]any), strings and integers (int64). It ignores the elements that a
-// later version appends to the reply or to a transaction.
+// ParseReply converts a reply that a client has read into arrays ([]any), strings and integers (int64). It ignores the causes that a
+// later version knows, and the elements that it appends.
 func ParseReply(value any) (Reply, error) {
 	var p parser
 	fields := p.array(value, 3)
@@ -112,10 +148,30 @@ func (p *parser) transaction(value any) Transaction {
 		words := p.array(commands[i], 2)
 		database := as[int64](p, words[0])
 		p.failed = p.failed || database < 0 || database >= record.Databases
-		t.Commands[i] = Command{uint8(database), make([][]byte, len(words)-1)}
+		t.Commands[i] = Command{Database: uint8(database), Args: make([][]byte, len(words)-1)}
 		for j, word := range words[1:] {
 			t.Commands[i].Args[j] = []byte(as[string](p, word))
 		}
 	}
+	if len(fields) > 4 {
+		for _, cause := range p.array(fields[4], 0) {
+			p.cause(cause, t.Commands)
+		}
+	}
 	return t
+}
+
+// cause gives a cause to the command that it names.
+func (p *parser) cause(value any, commands []Command) {
+	fields := p.array(value, 2)
+	place := as[int64](p, fields[0])
+	if place < 0 || place >= int64(len(commands)) {
+		p.failed = true
+		return
+	}
+	c := &commands[place]
+	c.Cause, c.Value = causeNamed(as[string](p, fields[1])), nil
+	if c.Cause == Expired && len(fields) > 2 {
+		c.Value = []byte(as[string](p, fields[2]))
+	}
 }

@@ -11,6 +11,7 @@
 //
 //   - The commands bring a server without a clock from the stored keys before the write to those after it. Expired keys and fields count
 //     as stored. A write that replaces an expired key is preceded by its DEL.
+//   - The DEL of a key that has expired or was evicted has that cause, once. Causes and their values change no command, and cause no Lost.
 //   - A key that a restore has not finished counts as absent, as long as it is hidden from clients.
 //   - The commands follow from the log alone. Recording changes no reply, and counts towards no limit of the write.
 //   - A Recorder that cannot tell a change, or would exceed MaxBytes or the memory of a command, says so with Lost.

@@ -76,8 +76,9 @@ var chosen = []struct {
 	// Only a node that does not know of the format yet copies libraries.
 	{form{after: func(c *call) { c.lost = true }, withoutRecords: true}, `_setlibraries`},
 	{form{holdsOthers: true}, `_exec eval evalsha fcall`},
+	{keysMoved, `_move`},
 	// These change no key for clients. The replica records the hints of _merge and the batch of _finish.
-	{form{}, `_move _loadscript _flushscripts _attempt _role _settime _split _merge _droprejected _prepare _commit _finish _repeat`},
+	{form{}, `_loadscript _flushscripts _attempt _role _settime _split _merge _droprejected _prepare _commit _finish _repeat`},
 }
 
 var forms = map[*eval.Spec]*form{}

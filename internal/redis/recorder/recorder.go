@@ -21,6 +21,8 @@ type Recorder struct {
 	lost     bool
 	// most bounds the size of commands, and start is their size before the current command of the entry.
 	most, start int
+	// values is the part of commands that the values of expired strings take.
+	values int
 	// evaluating is set while a write is evaluated, and changes then holds what it has done so far.
 	evaluating bool
 	changes    []change
@@ -60,7 +62,7 @@ func (r *Recorder) Commands() (commands []byte, lost bool) { return r.commands, 
 // names and lengths. r may be nil.
 func (r *Recorder) BeginCommand(memory int) {
 	if r != nil {
-		r.start, r.most = len(r.commands), min(len(r.commands)+memory+memory/4, MaxBytes)
+		r.start, r.most = len(r.commands), min(len(r.commands)+memory+memory/4, MaxBytes+r.values)
 	}
 }
 
@@ -80,22 +82,25 @@ func (r *Recorder) Full() bool { return r.Size() > fullBytes }
 
 // Mark is a state of a Recorder.
 type Mark struct {
-	commands, changes int
-	lost, evaluating  bool
+	commands, changes, values int
+	lost, evaluating          bool
 }
 
 // Mark returns the present state.
-func (r *Recorder) Mark() Mark { return Mark{len(r.commands), len(r.changes), r.lost, r.evaluating} }
+func (r *Recorder) Mark() Mark {
+	return Mark{len(r.commands), len(r.changes), r.values, r.lost, r.evaluating}
+}
 
 // Rollback forgets everything since a Mark.
 func (r *Recorder) Rollback(m Mark) {
 	r.commands, r.changes, r.lost, r.evaluating = r.commands[:m.commands], r.changes[:m.changes], m.lost, m.evaluating
+	r.countValues(m.values - r.values)
 }
 
-// Stored notes that a record replaces old, which is zero if there is none, at a time.
-func (r *Recorder) Stored(database uint8, key []byte, old, stored record.Record, now int64) {
+// Stored notes that a record replaces old, which is zero if there is none, at a time. cause is that for the DEL of old, if it has expired.
+func (r *Recorder) Stored(database uint8, key []byte, old, stored record.Record, now int64, cause history.Cause) {
 	if old.Unfinished == 0 && old.Expired(now) {
-		r.emit(database, "DEL", key)
+		r.removed(database, key, &old, cause)
 	}
 	if r.evaluating {
 		r.changes = append(r.changes, change{database: database, key: key, record: stored})
@@ -103,11 +108,11 @@ func (r *Recorder) Stored(database uint8, key []byte, old, stored record.Record,
 }
 
 // Deleted notes that a record is deleted at a time: by a write, by expiry or by eviction.
-func (r *Recorder) Deleted(database uint8, key []byte, old record.Record, now int64) {
+func (r *Recorder) Deleted(database uint8, key []byte, old record.Record, now int64, cause history.Cause) {
 	switch {
 	case old.Unfinished != 0: // a key of this name may live in its other place
 	case old.Expired(now) || !r.evaluating:
-		r.emit(database, "DEL", key)
+		r.removed(database, key, &old, cause)
 	default:
 		r.changes = append(r.changes, change{database: database, key: key, deleted: true})
 	}
@@ -203,6 +208,7 @@ type call struct {
 	wide    bool // see json.Calculate
 	indexes []byte
 	visible bool
+	moving  bool // see keysMoved
 }
 
 // add appends a command on the database of the write.

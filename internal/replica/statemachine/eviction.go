@@ -9,6 +9,7 @@ import (
 	"github.com/quorddb/quord/internal/base/codec"
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/eval"
+	"github.com/quorddb/quord/internal/redis/history"
 	"github.com/quorddb/quord/internal/redis/quota"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -50,6 +51,7 @@ func (a *Applier) evict(e *Entry) (keys int, size int64) {
 func (d *Data) Evict(m *ApplyContext, keys KeyList, chosen uint64) (n int) {
 	v := d.newWriteView(m)
 	defer v.release()
+	v.removing = history.Evicted
 	for _, c := range keys {
 		v.Select(m.Databases.client(record.Database(c.Database)))
 		for _, k := range c.Args {
