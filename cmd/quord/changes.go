@@ -26,6 +26,7 @@ func (a *app) changes() *cobra.Command {
 		Use:   "changes SRC",
 		Short: "List the changes in an archive, to find the moment for a restore",
 		Long: "List the changes that `quord backup --follow` has written to SRC: the latest ones, or those from --since on. It needs no cluster.\n" +
+			"From format 7 on, a DEL tells if its key has expired or was evicted.\n" +
 			"`quord restore --at POSITION` restores the moment just before a change.\n" + aboutTime + "\n\n" + aboutS3,
 		Example: "  quord changes /var/backups/quord --command flushall,flushdb\n  quord changes /var/backups/quord --match user:7 --since \"2 hours ago\"",
 		Args:    args(cobra.ExactArgs(1)),
@@ -119,6 +120,9 @@ func printChange(w io.Writer, c *archive.Change, first bool) error {
 	if more := len(c.Args) - len(words); more > 0 {
 		words = append(words, fmt.Sprintf("... (%d more)", more))
 	}
+	if cause := c.Cause.String(); cause != "" {
+		words = append(words, "("+cause+")")
+	}
 	_, err := fmt.Fprintf(w, row, len(at), at, c.Position, strconv.Itoa(int(c.Database)), strings.Join(words, " "))
 	return err
 }
@@ -131,7 +135,8 @@ func printChangeJSON(w io.Writer, c *archive.Change) error {
 		Database   uint8    `json:"db"`
 		Command    []string `json:"command,omitempty"`
 		Base64     [][]byte `json:"command_base64,omitempty"`
-	}{TimeMillis: c.Time, Position: c.Position.String(), Database: c.Database}
+		Cause      string   `json:"cause,omitempty"`
+	}{TimeMillis: c.Time, Position: c.Position.String(), Database: c.Database, Cause: c.Cause.String()}
 	if slices.ContainsFunc(c.Args, func(word []byte) bool { return !utf8.Valid(word) }) {
 		line.Base64 = c.Args
 		return printJSON(w, line)

@@ -4,6 +4,7 @@ package upgrade
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/quorddb/quord/test/cluster"
@@ -49,4 +50,28 @@ func TestAnArchiveContinuesAcrossVersions(t *testing.T) {
 	fresh := startSingle(t, "")
 	quord(t, fresh, fresh.Nodes[0], "restore", dest, "--at", "latest")
 	wantLines(t, "restored after the raise", contents(t, fresh.Nodes[0], "*"), contents(t, n, "*"))
+}
+
+// The release still follows a cluster that records causes, and still restores an archive that keeps them.
+func TestTheReleaseIgnoresCauses(t *testing.T) {
+	release, err := cluster.Release(cluster.LastRelease)
+	must(t, err)
+	today, err := cluster.Binary()
+	must(t, err)
+	c, dest := startSingle(t, ""), t.TempDir()
+	n := c.Nodes[0]
+	quord(t, c, n, "set", "history", "1h")
+	for i, binary := range []string{release, today, release} {
+		archiveDuring(t, c, binary, dest, func() {
+			db, key := connect(t, n, 0), fmt.Sprint("k", i)
+			must(t, db.Do(t.Context(), "set", key, "old", "px", 1).Err())
+			eventually(t, "the expiry", func() error { return db.Do(t.Context(), "set", key, "new", "nx").Err() })
+		})
+	}
+	if got := offline(t, "changes", dest); !strings.Contains(got, "DEL k1 (expired)") || strings.Count(got, "expired") != 1 {
+		t.Errorf("the changes are\n%s", got)
+	}
+	old := startSingle(t, cluster.LastRelease).Nodes[0]
+	release6.run(t, "restore", dest, "--at", "latest", "--addr", old.Addr)
+	wantLines(t, "restored by the release", contents(t, old, "*"), contents(t, n, "*"))
 }

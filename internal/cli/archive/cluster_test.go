@@ -53,6 +53,7 @@ type fakeCluster struct {
 	format  int
 	record  admin.Archive
 	stalled bool // QUORD.CHANGES gets no reply
+	refused int  // calls with WITHCAUSES
 }
 
 type fakeKey struct {
@@ -104,7 +105,7 @@ func (c *fakeCluster) follow(o FollowOptions) (stop func()) {
 	}
 }
 
-// write adds a transaction, and lets time pass. A command may begin with its database. "|" ends a piece.
+// write adds a transaction, and lets time pass. A command may begin with its database, and end with its cause. "|" ends a piece.
 func (c *fakeCluster) write(tablet int, commands ...string) history.Transaction {
 	defer time.Sleep(300 * time.Millisecond)
 	c.mu.Lock()
@@ -122,6 +123,8 @@ func (c *fakeCluster) write(tablet int, commands ...string) history.Transaction 
 		for i, word := range strings.Split(text, " ") {
 			if n, err := strconv.Atoi(word); i == 0 && err == nil {
 				command.Database = uint8(n)
+			} else if cause, ok := causes[word]; ok {
+				command.Cause = cause
 			} else {
 				command.Args = append(command.Args, []byte(word))
 			}
@@ -154,7 +157,7 @@ func pass(cursor *history.Cursor, t history.Transaction) {
 	}
 }
 
-func (c *fakeCluster) changes(text string) []byte {
+func (c *fakeCluster) changes(text string, appendReply func(*history.Reply, []byte) []byte) []byte {
 	cursor, _ := history.ParseCursor(text)
 	n := 0
 	for n < len(c.feed) && cursor.Has(c.feed[n].Position) && c.feed[n].Position != cursor.Inside.Position {
@@ -173,7 +176,7 @@ func (c *fakeCluster) changes(text string) []byte {
 		r.Until = min(r.Until, c.feed[n].Time-1)
 	}
 	r.Cursor = cursor.String()
-	return r.Append(nil)
+	return appendReply(&r, nil)
 }
 
 func (c *fakeCluster) page(tablet string) []byte {
@@ -217,8 +220,13 @@ func (c *fakeCluster) answer(args []string) []byte {
 		return resp.AppendBulk(nil, c.users)
 	case args[0] == "QUORD.CHANGES" && c.stalled:
 		return nil
+	case args[0] == "QUORD.CHANGES" && !slices.Contains(args, "WITHCAUSES"):
+		return c.changes(args[1], (*history.Reply).Append)
+	case args[0] == "QUORD.CHANGES" && c.format < 7:
+		c.refused++
+		return []byte("-ERR syntax error\r\n")
 	case args[0] == "QUORD.CHANGES":
-		return c.changes(args[1])
+		return c.changes(args[1], (*history.Reply).AppendWithCauses)
 	}
 	return []byte("%0\r\n")
 }

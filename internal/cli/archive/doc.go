@@ -26,6 +26,9 @@
 //	            for each command: database (1 byte), number of words, each word (text)
 //	2 (1 byte)  time  items of package parts (text)                                            all keyspaces and users
 //
+// The header's field "causes" is sealed like the rest. For each command with a history.Cause, it has the number of commands without one
+// since the previous such command of the file, and the cause (1 byte).
+//
 // An index lets a search skip files. A run writes one with the last file of each folder, or for 8 MiB of entries. Its name has the first and
 // the last number of its files, and their run:
 //

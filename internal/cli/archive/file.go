@@ -81,6 +81,8 @@ type header struct {
 	To        string `json:"to"`
 	Encrypted bool   `json:"encrypted"`
 	BodySum   string `json:"body_sha256"`
+	// Causes is a causeList, sealed like the body. It is empty if no command has a cause.
+	Causes []byte `json:"causes,omitempty"`
 
 	sum string
 }

@@ -39,6 +39,8 @@ const (
 	// retryPause follows a failure, and farewell bounds the work after the end of the context.
 	retryPause = time.Second
 	farewell   = 10 * time.Second
+	// causesEvery is the interval at which Follow tries whether the cluster's format has been raised to one with causes.
+	causesEvery = time.Minute
 )
 
 var errOtherCluster = errors.New("the node belongs to another cluster now")
@@ -65,6 +67,8 @@ type follower struct {
 	watch   *watch
 	trouble trouble
 	changes int64
+	// causesDue is the time before which it asks for no causes, because a node has refused them.
+	causesDue time.Time
 }
 
 func follow(ctx context.Context, node client.Login, to bucket.Bucket, o FollowOptions) error {
@@ -182,7 +186,7 @@ func (f *follower) step(ctx, storing context.Context) error {
 func (f *follower) read(ctx context.Context) error {
 	limited, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	value, err := f.cluster.Do(limited, "QUORD.CHANGES", f.files.cursor, "BLOCK", block.Milliseconds())
+	value, err := f.ask(limited)
 	if err != nil && limited.Err() != nil {
 		return fmt.Errorf("no node has given any within %v; `quord status` names the tablets without a majority", readTimeout)
 	}
@@ -197,6 +201,19 @@ func (f *follower) read(ctx context.Context) error {
 		f.changes += int64(len(t.Commands))
 	}
 	return f.files.add(&r)
+}
+
+// ask returns the next reply of the feed, with the causes if the node has them.
+func (f *follower) ask(ctx context.Context) (any, error) {
+	args := []any{"QUORD.CHANGES", f.files.cursor, "BLOCK", block.Milliseconds()}
+	if !time.Now().Before(f.causesDue) {
+		value, err := f.cluster.Do(ctx, append(args, "WITHCAUSES")...)
+		if client.Code(err) != "ERR" {
+			return value, err
+		}
+		f.causesDue = time.Now().Add(causesEvery)
+	}
+	return f.cluster.Do(ctx, args...)
 }
 
 // retry prepares another try after the feed has failed, or returns why there is none.

@@ -26,7 +26,7 @@ type Query struct {
 	Limit int
 }
 
-// Change is a command with the position and the time of its transaction.
+// Change is a command with the position and the time of its transaction. An archive keeps its Cause, but not its Value.
 type Change struct {
 	Position history.Position
 	Time     int64
@@ -122,6 +122,9 @@ func (a *Archive) Changes(ctx context.Context, q Query, p backup.Progress, yield
 	count := 0
 search:
 	for l, err := range a.search(ctx, files, &q, p.Log) {
+		if err == nil {
+			err = a.loadCauses(l)
+		}
 		if isLost(err) {
 			err = fmt.Errorf("%w\nthe search has ended there; --since and --until choose other files", err)
 		}

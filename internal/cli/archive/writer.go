@@ -29,11 +29,12 @@ type writer struct {
 	// put stores a file. It returns an error only if the writer must end.
 	put func(ctx context.Context, f file, data []byte) error
 
-	next     file    // the file that is being filled
-	from     string  // the cursor before its entries
-	cursor   string  // that after them
-	entries  []byte  // of next
-	previous *header // nil at the beginning of a chain. The goroutine that stores it completes it
+	next     file      // the file that is being filled
+	from     string    // the cursor before its entries
+	cursor   string    // that after them
+	entries  []byte    // of next
+	causes   causeList // of its commands
+	previous *header   // nil at the beginning of a chain. The goroutine that stores it completes it
 	stored   chan error
 	due      time.Time // of a file without entries
 	flushed  time.Time
@@ -57,6 +58,7 @@ func (w *writer) add(r *history.Reply) error {
 		w.entries = appendTransaction(w.entries, &r.Transactions[i])
 		for j := range r.Transactions[i].Commands {
 			w.indexer.add(w.next.number, &r.Transactions[i].Commands[j])
+			w.causes.add(r.Transactions[i].Commands[j].Cause)
 		}
 	}
 	if w.cursor, w.next.more = r.Cursor, !c.Whole(); r.Until > w.next.until || r.Until > 0 && r.Until < w.next.until-setBack {
@@ -77,6 +79,13 @@ func (w *writer) flush(ctx context.Context) error {
 	}
 	f, entries, stored := w.next, w.entries, make(chan error, 1)
 	h := &header{Name: f.name(), Cluster: w.cluster, From: w.from, To: w.cursor}
+	if len(w.causes.encoded) > 0 {
+		var err error
+		if h.Causes, err = backup.Seal(w.causes.encoded, w.to); err != nil {
+			return fmt.Errorf("seal the causes of %s: %w", h.Name, err)
+		}
+	}
+	w.causes = causeList{}
 	if w.previous != nil {
 		h.Previous, h.PreviousSum = w.previous.Name, w.previous.sum
 	}
