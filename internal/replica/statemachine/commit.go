@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"slices"
 
 	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/redis/script"
 	"github.com/quorddb/quord/internal/replica/txn"
@@ -16,7 +18,7 @@ import (
 // tablet has the result of none of its requests.
 //
 // For each participant, tablet 0 keeps the id of its latest committed batch. That is enough: a tablet prepares a batch only after it has
-// finished the one before.
+// finished the one before. The carrier's Tail is kept with the id, and is needed just as long.
 type Commit struct {
 	Batch txn.ID
 	// Tablets have prepared the batch.
@@ -25,6 +27,9 @@ type Commit struct {
 	Results []CommitResult
 	// Scripts are stored, as by EVAL.
 	Scripts []Script
+	// Tail is the txn.Finish.Tail of the tablet Carrier. Both are encoded only if it is not empty.
+	Carrier uint32
+	Tail    []byte
 }
 
 // CommitResult holds the replies to one request, or none if they are too long for an entry (see LongResult).
@@ -55,6 +60,9 @@ func (c *Commit) Append(dst []byte) []byte {
 	for _, s := range c.Scripts {
 		dst = append(codec.AppendBlob(dst, s.Text), byte(one(s.Keep)))
 	}
+	if len(c.Tail) > 0 {
+		dst = codec.AppendBlob(binary.AppendUvarint(dst, uint64(c.Carrier)), c.Tail)
+	}
 	return dst
 }
 
@@ -77,6 +85,9 @@ func decodeCommit(b []byte) (Commit, error) {
 	for n := r.Count(1); n > 0 && !r.Failed(); n-- {
 		c.Scripts = append(c.Scripts, Script{r.Blob(), r.Byte() != 0})
 	}
+	if len(r.Rest()) > 0 {
+		c.Carrier, c.Tail = r.Uvarint32(), txn.DecodeTail(&r)
+	}
 	if !r.Done() {
 		return Commit{}, txn.ErrDamaged
 	}
@@ -86,7 +97,7 @@ func decodeCommit(b []byte) (Commit, error) {
 // commit applies a Commit. It returns 1 if the batch is committed, by this entry or an earlier one.
 func (a *Applier) commit(d *Data, message []byte) (uint64, error) {
 	c, err := decodeCommit(message)
-	if err != nil || d.first != 0 {
+	if err != nil || d.first != 0 || !a.knowsTail(c.Tail) {
 		return 0, txn.ErrDamaged
 	}
 	// The coordinator's own row tells that the entry is a repetition, also if the batch has no participants.
@@ -105,8 +116,11 @@ func (a *Applier) commit(d *Data, message []byte) (uint64, error) {
 		}
 	}
 	for _, t := range append(c.Tablets, coordinatorRow) {
-		k := batchKey(0, storedDecision, t)
-		a.tx.Set(k, kv.Seal(k, id))
+		k, row := batchKey(0, storedDecision, t), id
+		if t == c.Carrier {
+			row = slices.Concat(id, c.Tail)
+		}
+		a.tx.Set(k, kv.Seal(k, row))
 	}
 	for i := range c.Results {
 		a.storeResult(c.Results[i].ID, encodeReplies(c.Results[i].Replies))
@@ -117,6 +131,11 @@ func (a *Applier) commit(d *Data, message []byte) (uint64, error) {
 		v.StoreScript(script.DigestOf(s.Text), s.Text, s.Keep)
 	}
 	return 1, nil
+}
+
+// knowsTail reports whether the tablet's format has the txn.Finish.Tail of a step. Earlier formats take it for damage.
+func (a *Applier) knowsTail(tail []byte) bool {
+	return len(tail) == 0 || a.context.Format.Has(format.RecordsWithCommits)
 }
 
 // coordinatorRow is the number under which tablet 0 keeps the id of the latest committed batch. No tablet has it.
@@ -133,23 +152,23 @@ func (a *Applier) storeResult(id RequestID, encoded []byte) {
 	}
 }
 
-// Decision implements command.Decider. The reply is txn.Committed or txn.Aborted; the coordinator replaces the latter while the batch is
-// under way.
+// Decision implements command.Decider. The reply is that of txn.AppendCommitted, or txn.Aborted; the coordinator replaces the latter while
+// the batch is under way.
 func (v *readView) Decision(question, out []byte) []byte {
 	q, err := txn.DecodeQuestion(question)
 	if err != nil || v.data.first != 0 {
 		return resp.AppendError(out, "ERR "+txn.ErrDamaged.Error())
 	}
 	k := batchKey(0, storedDecision, q.Tablet)
-	id, err := v.r.State.Get(k)
+	row, err := v.r.State.Get(k)
 	if err == nil {
-		id, err = kv.Unseal(k, id)
+		row, err = kv.Unseal(k, row)
 	}
 	if err != nil && !errors.Is(err, kv.ErrNotFound) {
 		v.fail(err)
 	}
-	if bytes.Equal(id, q.Batch.Append(nil)) {
-		return resp.AppendInt(out, txn.Committed)
+	if tail, found := bytes.CutPrefix(row, q.Batch.Append(nil)); found { // no encoded id is the prefix of another one
+		return txn.AppendCommitted(out, tail)
 	}
 	return resp.AppendInt(out, txn.Aborted)
 }

@@ -26,7 +26,7 @@ const prefixBatch = 'x'
 const (
 	// storedChanges: a part of the encoded txn.Changes of the prepared batch, by its number.
 	storedChanges = 'c'
-	// storedDecision, in tablet 0: the txn.ID of the latest committed batch of a tablet, by its number.
+	// storedDecision, in tablet 0: the txn.ID of the latest committed batch of a tablet, and its txn.Finish.Tail, by its number.
 	storedDecision = 'd'
 )
 
@@ -215,8 +215,8 @@ func (a *Applier) bury(d *Data, dead []txn.Key, now int64) {
 // finish applies a txn.Finish. It returns the log index if it applies changes, and otherwise 0.
 func (a *Applier) finish(d *Data, message []byte) (version uint64, err error) {
 	f, err := txn.DecodeFinish(message)
-	if err != nil {
-		return 0, err
+	if err != nil || !a.knowsTail(f.Tail) {
+		return 0, txn.ErrDamaged
 	}
 	b, m := &a.state.batch, &a.context
 	b.finished = max(b.finished, f.Batch.Serial)
@@ -227,7 +227,7 @@ func (a *Applier) finish(d *Data, message []byte) (version uint64, err error) {
 	b.locks, b.parts, m.Locks = nil, 0, nil
 	if f.Committed && parts > 0 {
 		before := m.savepoint()
-		changes, err := a.storedChanges(d, parts)
+		changes, err := a.storedChanges(d, parts, f.Tail)
 		switch {
 		case err == nil:
 			recording := m.history
@@ -252,8 +252,8 @@ func (a *Applier) finish(d *Data, message []byte) (version uint64, err error) {
 	return version, nil
 }
 
-// storedChanges reads the changes of the prepared batch.
-func (a *Applier) storedChanges(d *Data, parts uint32) (txn.Changes, error) {
+// storedChanges reads the changes of the prepared batch. tail is that of its Finish.
+func (a *Applier) storedChanges(d *Data, parts uint32, tail []byte) (txn.Changes, error) {
 	var encoded []byte
 	for i := range parts {
 		k := batchKey(d.first, storedChanges, i)
@@ -268,7 +268,7 @@ func (a *Applier) storedChanges(d *Data, parts uint32) (txn.Changes, error) {
 			encoded = append(encoded, part...)
 		}
 	}
-	c, err := txn.DecodeChanges(encoded)
+	c, err := txn.DecodeChanges(append(encoded, tail...))
 	if err != nil {
 		return txn.Changes{}, fmt.Errorf("%w: the changes of a transaction: %w", kv.ErrCorrupt, err)
 	}

@@ -38,7 +38,7 @@ func again(kind uint8, b []byte) ([]byte, error) {
 	return l.Append(nil), end(&r)
 }
 
-// examples returns a message of each kind, in which no field is zero.
+// examples returns a message of each kind, in which no field is zero, unless its encoding is optional.
 func examples() [][]byte {
 	id, key, within, basis := ID{3, 1 << 40}, Key{15, "key", true, 0}, Range{"a", "b"}, Basis{16384, 2, 3, 4}
 	r, elements := &record.Record{Kind: record.Hash, ExpireAt: 5, Version: 6, Value: []byte("v")}, []Element{{[]byte("k"), []byte("v")}}
@@ -48,7 +48,7 @@ func examples() [][]byte {
 		(&Answer{basis, 7, 8, 9, 3, []Size{{2, 1}}, []Found{{r, false, 6, within, elements}}, 0}).Append(nil),
 		p.Append(nil),
 		(&Changes{7, 5, []Change{{key, r, OldElements, []Edit{{DeleteRange, []byte("a"), []byte("b")}}, 0}}, [][2]uint8{{1, 2}}, true, elements, []Stamp{{16383, []byte("name")}}, 1 << 15, []byte("share")}).Append(nil),
-		Finish{id, true}.Append(nil),
+		Finish{id, true, nil}.Append(nil),
 		Question{id, 1024}.Append(nil),
 		AppendPositions(nil, []Position{{1024, 2048, 7, 8}}),
 		NewLocks(p, 7).Append(nil),
@@ -83,7 +83,25 @@ func TestAnAnswerNamesItsShortRecords(t *testing.T) {
 	}
 }
 
+// A carrier cannot read its changes with a part of their tail.
+func TestATailIsDecodedWholeOrRefused(t *testing.T) {
+	f := Finish{ID{3, 4}, true, nil}
+	without := f.Append(nil)
+	f.Tail = bytes.Repeat([]byte("t"), MaxTail)
+	whole := f.Append(nil)
+	if got, err := DecodeFinish(whole); err != nil || !bytes.Equal(got.Tail, f.Tail) {
+		t.Errorf("the tail has %d bytes, %v", len(got.Tail), err)
+	}
+	f.Tail = append(f.Tail, 't')
+	for name, b := range map[string][]byte{"cut": whole[:len(whole)-1], "empty": append(without, 0), "too long": f.Append(nil)} {
+		if _, err := DecodeFinish(b); err == nil {
+			t.Errorf("a tail that is %s is decoded", name)
+		}
+	}
+}
+
 func FuzzMessages(f *testing.F) {
+	f.Add(uint8(4), Finish{ID{3, 4}, true, []byte("tail")}.Append(nil))
 	for kind, b := range examples() {
 		f.Add(uint8(kind), b)
 	}

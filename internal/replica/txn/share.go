@@ -28,7 +28,7 @@ type Share struct {
 	Seed uint64
 	// MaxBytes bounds each of these: the data that is read, the changes, and the outputs.
 	MaxBytes int
-	// Mark is the tablet's Changes.History. It is empty for the carrier of the history, which gets that in further Prepares.
+	// Mark is the tablet's Changes.History. It is empty for the carrier of the history, which gets that in a Finish.Tail or in further Prepares.
 	Mark []byte
 	// Commands holds the results of AppendShared, one after the other.
 	Commands []byte

@@ -59,18 +59,40 @@ func DecodePrepare(b []byte) (Prepare, error) {
 type Finish struct {
 	Batch     ID
 	Committed bool
+	// Tail is the last part of the tablet's encoded Changes, if the Commit had it instead of a Prepare. It needs
+	// format.RecordsWithCommits, and is encoded only if it is not empty.
+	Tail []byte
 }
+
+// MaxTail bounds Finish.Tail, of which tablet 0 keeps one for each tablet.
+const MaxTail = 64 << 10
 
 // Append appends the encoded message.
 func (f Finish) Append(dst []byte) []byte {
-	return appendNumbers(f.Batch.Append(dst), bit(f.Committed))
+	dst = appendNumbers(f.Batch.Append(dst), bit(f.Committed))
+	if len(f.Tail) > 0 {
+		dst = codec.AppendBlob(dst, f.Tail)
+	}
+	return dst
 }
 
-// DecodeFinish decodes the output of Finish.Append.
+// DecodeFinish decodes the output of Finish.Append, which it aliases.
 func DecodeFinish(b []byte) (Finish, error) {
 	r := codec.NewReader(b)
-	f := Finish{DecodeID(&r), decodeBool(&r)}
+	f := Finish{Batch: DecodeID(&r), Committed: decodeBool(&r)}
+	if len(r.Rest()) > 0 {
+		f.Tail = DecodeTail(&r)
+	}
 	return f, end(&r)
+}
+
+// DecodeTail decodes a Finish.Tail that is not empty. The caller checks r for a failure.
+func DecodeTail(r *codec.Reader) []byte {
+	tail := r.Blob()
+	if len(tail) == 0 || len(tail) > MaxTail {
+		r.Fail()
+	}
+	return tail
 }
 
 // Question asks tablet 0 for the Decision about a batch that a tablet has prepared.
@@ -100,6 +122,24 @@ const (
 	// Pending: the coordinator is still at work.
 	Pending
 )
+
+// AppendCommitted appends the reply to a Question about a committed batch: the tablet's Finish.Tail as a bulk string, or Committed if it
+// has none.
+func AppendCommitted(dst, tail []byte) []byte {
+	if len(tail) == 0 {
+		return resp.AppendInt(dst, Committed)
+	}
+	return resp.AppendBulk(dst, tail)
+}
+
+// Decision returns the decision in the reply to a Question, and the Finish.Tail, which aliases it. ok is false if the reply is an error.
+func Decision(reply []byte) (decision uint64, tail []byte, ok bool) {
+	if tail, _, err := resp.BulkAt(reply); err == nil {
+		return Committed, tail, true
+	}
+	decision, ok = Number(reply)
+	return decision, nil, ok
+}
 
 // Position is the log index at which a tablet has prepared a batch. End is the slot after its last one.
 type Position struct {

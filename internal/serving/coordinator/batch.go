@@ -374,7 +374,11 @@ func (b *batch) abort() {
 // end tells a tablet that the batch has ended. then is that of the Finish, if the tablet needs one.
 func (b *batch) end(p *part, committed bool, then func(*call)) {
 	if p.prepared {
-		b.c.send(txn.NewRequest(p.tablet(), txn.FinishCommand, txn.Finish{Batch: b.id, Committed: committed}.Append(nil), nil), then)
+		f := txn.Finish{Batch: b.id, Committed: committed}
+		if committed {
+			f.Tail = p.share.tail
+		}
+		b.c.send(txn.NewRequest(p.tablet(), txn.FinishCommand, f.Append(nil), nil), then)
 	} else {
 		b.c.send(b.fetchRequest(p, txn.Release, nil), nil)
 	}

@@ -166,6 +166,9 @@ func (b *batch) prepared() {
 	}
 	for _, p := range b.asked {
 		m.Tablets = append(m.Tablets, p.tablet())
+		if p.share.tail != nil {
+			m.Carrier, m.Tail = p.tablet(), p.share.tail
+		}
 	}
 	b.phase, b.commit = committing, m.Append(nil)
 	b.propose()

@@ -289,7 +289,7 @@ type decisionWaiter struct {
 // Ended implements tablet.Waiter.
 func (w *decisionWaiter) Ended(o request.Outcome, replies [][]byte) {
 	if b := w.coordinator.batch; o == request.Done && b != nil && b.id == w.batch {
-		if n, _ := txn.Number(replies[0]); n == txn.Aborted || b.phase == publishing {
+		if n, _, _ := txn.Decision(replies[0]); n == txn.Aborted || b.phase == publishing {
 			replies = [][]byte{resp.AppendInt(nil, txn.Pending)}
 		}
 	}

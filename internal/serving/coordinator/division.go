@@ -32,6 +32,7 @@ type share struct {
 	commands     []byte // for txn.Share.Commands
 	count, bytes int    // of these commands
 	outputs      codec.Reader
+	tail         []byte // see txn.Finish.Tail
 }
 
 // cut divides the commands of items into shares, and returns about their size. If cached is set, they name their writers.

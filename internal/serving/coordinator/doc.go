@@ -15,8 +15,11 @@
 // Most commands need no data of another tablet (txn.Divisible). They form divided batches, in which one step replaces the first three:
 //
 //	share      The leader of each tablet gets the commands on its keys. It evaluates them, proposes the Prepare, and returns their replies,
-//	           events and history. The coordinator joins these in the order of the commands. With history, a further Prepare brings the
-//	           whole record to one tablet, so the feed sees no difference.
+//	           events and history. The coordinator joins these in the order of the commands. With history, one tablet gets the whole
+//	           record, so the feed sees no difference: the carrier.
+//
+// The record lies in the last part of the carrier's changes. A short part travels with the Commit and the Finish (txn.Finish.Tail), and a long
+// one in further Prepares.
 //
 // If a leader refuses its share, the batch is aborted. The request that has caused this, or all of them, then go into a central batch.
 //
@@ -33,6 +36,10 @@
 //     take a job.
 //   - Once the commit is proposed, only its entry or the end of the term ends the batch.
 //   - A request that ends with request.Busy or request.NotLeader is in no batch that may be committed.
+//   - Each byte of a committed batch's changes is in a Prepare or in the Commit. Tablet 0 keeps a tail until the carrier has prepared another
+//     batch, and tells it with the decision. So each Finish that commits has it, whichever node proposes it.
+//   - A tail changes nothing before the Finish. Until then the carrier has locks, for which cuts, splits and the feed wait.
+//   - Only tablets with format.RecordsWithCommits get a tail.
 //   - No batch takes a request after its deadline, if that is known.
 //   - Fetched data needs no lease and no reservation to be safe. Prepare validates all of it.
 //

@@ -51,7 +51,8 @@ func (c *Coordinator) chooseKind(cfg *statemachine.DraftConfig) (divided, mixed 
 		}
 	}
 	r, first := &c.retry, c.queue[0]
-	if others > 0 && divisible <= fewCommands || first.divisible && (r.whole || r.all || r.alone || r.format != 0) {
+	secondPrepare := cfg.History != 0 && !c.group.Format().Has(format.RecordsWithCommits) // takes longer than a fetch
+	if (others > 0 || secondPrepare) && divisible <= fewCommands || first.divisible && (r.whole || r.all || r.alone || r.format != 0) {
 		return false, true
 	}
 	return first.divisible, false

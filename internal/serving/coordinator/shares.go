@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/backlog"
 	"github.com/quorddb/quord/internal/replica/statemachine"
@@ -161,6 +162,12 @@ func (s *shares) joinAll() {
 		b.prepared()
 		return
 	}
-	b.preparePart(s.carrier, txn.Prepare{Batch: b.id, Part: 1}, append(codec.AppendBlob(nil, s.history), s.rest...))
+	tail := append(codec.AppendBlob(nil, s.history), s.rest...)
+	if len(tail) <= txn.MaxTail && b.format.Has(format.RecordsWithCommits) { // a tablet with an older format has refused its share
+		s.carrier.share.tail = tail
+		b.prepared()
+		return
+	}
+	b.preparePart(s.carrier, txn.Prepare{Batch: b.id, Part: 1}, tail)
 	b.calls[0].limit = max(b.calls[0].limit, s.limit) // the record is about as large as all shares
 }

@@ -34,9 +34,10 @@ func (p *Participant) decide(t *tabletState) {
 	if c := d.call; c != nil && c.ended {
 		d.call, d.again = nil, p.node.Now+askEvery
 		if r := c.request; r.Failure == nil && !r.Write {
-			if n, ok := txn.Number(r.Replies[0]); ok && n != txn.Pending {
+			if n, tail, ok := txn.Decision(r.Replies[0]); ok && n != txn.Pending {
+				finish := txn.Finish{Batch: c.batch, Committed: n == txn.Committed, Tail: tail}
 				d.call = &call{all: p, batch: c.batch}
-				p.submit(d.call, txn.NewRequest(id, txn.FinishCommand, txn.Finish{Batch: c.batch, Committed: n == txn.Committed}.Append(nil), d.call))
+				p.submit(d.call, txn.NewRequest(id, txn.FinishCommand, finish.Append(nil), d.call))
 			}
 		}
 	}
