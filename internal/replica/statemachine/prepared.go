@@ -86,6 +86,15 @@ func IsStep(commands []request.Command) bool {
 	return len(commands) == 1 && commands[0].Spec != nil && commands[0].Spec.Route == eval.ToStep && len(commands[0].Args) == 2
 }
 
+// IsFinish returns the batch that commands finish.
+func IsFinish(commands []request.Command) (batch txn.ID, ok bool) {
+	if !IsStep(commands) || commands[0].Spec != txn.FinishCommand {
+		return batch, false
+	}
+	f, err := txn.DecodeFinish(commands[0].Args[1])
+	return f.Batch, err == nil
+}
+
 // step applies a step. logTime is the tablet time before the entry.
 func (a *Applier) step(e *Entry, logTime int64) (Result, error) {
 	d, ok := a.machine.(*Data)

@@ -31,6 +31,7 @@ type Cut struct {
 // returns request.Accepted, w receives the outcome; with request.Done, the reply is the entry's index (8 bytes, big endian). attempt
 // tells the Cuts of one backup apart.
 func (g *Group) ProposeCut(now time.Duration, backup, attempt uint64, w Waiter) request.Outcome {
+	g.locking.awaited = true
 	switch {
 	case !g.leading:
 		return request.NotLeader

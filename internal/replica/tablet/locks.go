@@ -6,6 +6,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/txn"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 // locking is the part of a Group that concerns transactions over several tablets. Package participant uses it.
@@ -21,6 +22,11 @@ type locking struct {
 	since  int64
 	// unlocked is that of EntryEvents.
 	unlocked uint64
+	// finishing is the batch of the latest Finish that this replica has proposed while it had locks, and finishAt its position.
+	finishing txn.ID
+	finishAt  kv.Position
+	// awaited is set from when a read, a Cut or another entry needs the tablet without locks, until a reservation finds it so.
+	awaited bool
 }
 
 // Locks returns the keys that a prepared batch of transactions has locked as of the last applied entry, or nil.
@@ -34,7 +40,30 @@ func (g *Group) LastIndex() uint64 { return g.lastIndex() }
 
 // Reserve tells the leader of a reservation. Until its release, the leader proposes no split and no layout. If the whole tablet is
 // reserved, it proposes only what Write is given.
-func (g *Group) Reserve(r txn.Reserve) { g.locking.reserved = r }
+func (g *Group) Reserve(r txn.Reserve) {
+	g.locking.reserved = r
+	if r != txn.Release && g.Locks() == nil {
+		g.locking.awaited = false
+	}
+}
+
+// noteFinish notes a write that has just been proposed, if it may end the locks.
+func (g *Group) noteFinish(commands []request.Command) {
+	if g.Locks() == nil {
+		return
+	}
+	if batch, ok := statemachine.IsFinish(commands); ok {
+		g.locking.finishing, g.locking.finishAt = batch, kv.Position{Index: g.lastIndex(), Term: g.term}
+	}
+}
+
+// MayRelock reports whether the leader may propose the next Prepare although the tablet has locks. That is so if their Finish is the only
+// entry in its log that is not applied, and if nothing waits for a moment without locks.
+func (g *Group) MayRelock() bool {
+	l, next := &g.locking, kv.Position{Index: g.Applied() + 1, Term: g.term}
+	finishes := g.Locks() != nil && l.finishing == g.Locks().Batch && l.finishAt == next
+	return finishes && g.lastIndex() == next.Index && !l.awaited
+}
 
 // yieldsToTransaction reports whether an entry has to wait until the tablet is neither reserved nor locked.
 func (g *Group) yieldsToTransaction(k statemachine.Kind) bool {
@@ -69,6 +98,7 @@ func (g *Group) EvaluateShare(now time.Duration, s *txn.Share, commands []txn.Sh
 // awaitUnlock lets a read wait that has met locks. Only the leader knows when it ends.
 func (g *Group) awaitUnlock(rd read, met *txn.Locks) {
 	l := &g.locking
+	l.awaited = true
 	switch {
 	case !g.leading:
 		rd.waiter.Ended(request.NotLeader, nil)

@@ -98,6 +98,7 @@ func (g *Group) write(now time.Duration, e *statemachine.Entry, w Waiter) reques
 	if hint.IsMerge(e.Commands) {
 		g.clock.merges.note(now)
 	}
+	g.noteFinish(e.Commands)
 	g.touch(now)
 	g.waiting[key] = w
 	return request.Accepted
@@ -114,6 +115,7 @@ func (g *Group) Expire(now time.Duration, keys statemachine.KeyList) request.Out
 
 func (g *Group) propose(e *statemachine.Entry) request.Outcome {
 	if g.yieldsToTransaction(e.Kind) {
+		g.locking.awaited = true
 		return request.Locked
 	}
 	if g.holdsBack(e) {

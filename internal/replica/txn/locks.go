@@ -45,11 +45,13 @@ func Hash(database uint8, key []byte) uint32 { return uint32(xxh3.Hash(key)) + u
 func (l *Locks) Has(database uint8, key []byte) bool { return l != nil && l.has(database, key) }
 
 func (l *Locks) has(database uint8, key []byte) bool {
-	if l.Whole {
-		return true
-	}
-	_, found := slices.BinarySearch(l.hashes, Hash(database, key))
-	return found
+	return l.Whole || l.HasHash(Hash(database, key))
+}
+
+// HasHash is like Has for the Hash of a key. l must not be nil.
+func (l *Locks) HasHash(hash uint32) bool {
+	_, found := slices.BinarySearch(l.hashes, hash)
+	return found || l.Whole
 }
 
 // Append appends the encoded locks. A hash takes 4 bytes.

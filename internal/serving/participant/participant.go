@@ -8,6 +8,17 @@
 // A reservation is only in the leader's memory, and ends by itself. Locks are in the log, and only the coordinator's decision ends them. A
 // leader whose locks have become old asks tablet 0 for this decision (decision.go), and proposes Finish itself.
 //
+// # A share behind a Finish
+//
+// A share need not wait until the last batch's Finish is applied, since the log orders its Prepare behind that. The invariants:
+//
+//   - The Finish is in the log of this leader. So each replica applies it first, and a Prepare never outlives it in a change of the leader.
+//   - The share uses no locked key, and the log has no other entry that is not applied. So it reads what it would read after the Finish.
+//   - No write, read, cut, split or layout waits for the locks. Otherwise one batch after the other could keep it waiting for ever.
+//
+// The log is the same as if the share had waited, so this needs no rule of the format. Nor does safety depend on it: a Prepare is refused
+// if it finds other locks, or a key that has changed.
+//
 // Concurrency: One goroutine uses a Participant. The package is pure.
 package participant
 
@@ -18,7 +29,6 @@ import (
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/request"
-	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/replica/txn"
 	"github.com/quorddb/quord/internal/serving"
@@ -245,7 +255,7 @@ func (p *Participant) stepFetch(t *tabletState, f *fetch) bool {
 	case p.node.Now >= f.since+p.maxWait() || t.overdue:
 		f.waiter.Ended(request.Locked, nil)
 		return true
-	case !g.Serving() || t.locks != nil:
+	case !g.Serving() || t.locks != nil && !t.mayFollowFinish(f):
 		return false
 	case !f.reserved:
 		if t.reservation.batch != f.Batch {
@@ -255,7 +265,7 @@ func (p *Participant) stepFetch(t *tabletState, f *fetch) bool {
 		t.reserve(f, p.node.Now+p.reserveFor())
 		f.reserved, f.after = true, g.LastIndex()
 	}
-	if g.Applied() < f.after {
+	if t.locks == nil && g.Applied() < f.after { // with locks, only their Finish is not applied
 		return false
 	}
 	if f.Share != nil {
@@ -330,13 +340,4 @@ func (p *Participant) Footprint() []tablet.Usage {
 		{Name: "writes that wait for a transaction", Size: writes, Limit: maxHeld},
 		{Name: "fetches that wait in one tablet", Size: fetches, Limit: maxHeld},
 	}
-}
-
-// isFinish returns the batch that commands finish.
-func isFinish(commands []request.Command) (batch txn.ID, ok bool) {
-	if !statemachine.IsStep(commands) || commands[0].Spec != txn.FinishCommand {
-		return batch, false
-	}
-	f, err := txn.DecodeFinish(commands[0].Args[1])
-	return f.Batch, err == nil
 }

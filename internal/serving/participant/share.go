@@ -1,6 +1,8 @@
 package participant
 
 import (
+	"slices"
+
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/tablet"
@@ -21,6 +23,12 @@ type preparation struct {
 	result txn.Result
 	after  uint64 // the last log index before the proposal
 	ended  bool
+}
+
+// mayFollowFinish reports whether a fetch can go on although the tablet still has locks; see the package comment.
+func (t *tabletState) mayFollowFinish(f *fetch) bool {
+	locked := func(c txn.Shared) bool { return t.locks.HasHash(c.Hash) }
+	return f.Share != nil && t.group.MayRelock() && len(t.writes) == 0 && !slices.ContainsFunc(f.commands, locked)
 }
 
 // prepare evaluates the share of a fetch, and reports whether the fetch has ended. late is set if its batch is prepared or over.

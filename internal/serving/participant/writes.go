@@ -41,7 +41,7 @@ func (p *Participant) Admit(g *tablet.Group, r *tablet.Request) (o request.Outco
 	if t == nil || t.group != g || t.term != g.Term() {
 		return request.Accepted, false
 	}
-	if batch, ok := isFinish(r.Commands); ok {
+	if batch, ok := statemachine.IsFinish(r.Commands); ok {
 		t.release(batch)
 		p.work = true
 	}
