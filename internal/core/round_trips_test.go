@@ -1,12 +1,18 @@
 package core_test
 
 import (
+	"flag"
+	"fmt"
+	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/core/driver"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/script"
 	"github.com/quorddb/quord/internal/sim"
@@ -26,23 +32,181 @@ func (w *world) roundTrips(n *sim.Machine, commands ...[]string) (trips int, rep
 	return int((w.Now() - begun + countedTrip/2) / countedTrip), strings.Join(strings.Fields(strings.Join(q.Replies, "")), " ")
 }
 
-// Most programs send one request after the other, so they feel each round trip. These are the numbers of doc/distance.md.
-func TestRoundTripsInOneTablet(t *testing.T) {
-	cfg := over(37, 1, sim.Path{RoundTrip: countedTrip})
-	cfg.Quiet = true
-	w := farCluster(t, cfg, 3)
-	for pipeline, atLeader := range map[string]int{
-		"GET a": 0, "SET a 1": 1, "GET a, EXPIRE a 100": 1, "INCR a, TTL a": 1, "GET a, SET a 2, GET a": 1, "GET a, SET a 2, GET a, DEL b, TTL a": 1,
-	} {
-		var commands [][]string
-		for line := range strings.SplitSeq(pipeline, ",") {
-			commands = append(commands, strings.Fields(line))
-		}
-		here, _ := w.roundTrips(w.Leader(0), commands...)
-		if there, replies := w.roundTrips(w.Follower(0), commands...); here != atLeader || there != atLeader+1 || strings.Contains(replies, "ERR") {
-			t.Errorf("%s takes %d round trips at the leader and %d at another node, want %d and %d: %s", pipeline, here, there, atLeader, atLeader+1, replies)
+// A meter tells round trips from syncs by their lengths: seven syncs take less than one round trip.
+const meteredTrip, meteredSync = 120 * time.Millisecond, 16 * time.Millisecond
+
+// turnaround is the time from a reply to the client's next request.
+const turnaround = 200 * time.Microsecond
+
+// meter is a cluster of three nodes in which each round trip and each sync takes the same time.
+type meter struct {
+	*world
+	// far has a key of a tablet of each node but the coordinator's.
+	far []string
+}
+
+func newMeter(t *testing.T, f format.Number, history bool) *meter {
+	t.Helper()
+	cfg := over(37, 4, sim.Path{RoundTrip: meteredTrip})
+	cfg.Quiet, cfg.Format, cfg.Meanwhile = true, uint32(f), []driver.Meanwhile{driver.Turns}
+	m := &meter{world: farCluster(t, cfg, 3)}
+	if history {
+		m.keepHistory()
+	}
+	_, others := m.nodesOf(0)
+	for _, n := range others {
+		for tab := range n.Core().Slots().Tablets() {
+			if m.Leader(tab) == n {
+				m.far = append(m.far, key(tab))
+				break
+			}
 		}
 	}
+	if len(m.far) < 2 {
+		t.Fatalf("a node leads no tablet\n%s", m.Standing())
+	}
+	for _, n := range m.nodes {
+		n.SteadyDisk(meteredSync)
+	}
+	return m
+}
+
+// sending sends something to a node, and returns when it has the replies.
+type sending func(m *meter, n *sim.Machine)
+
+// pipelineOf sends commands with a comma and a space between them. The key @0 lies in tablet 0, and @1 and @2 in tablets that the other nodes lead.
+func pipelineOf(text string) sending {
+	return func(m *meter, n *sim.Machine) {
+		var commands [][]string
+		for line := range strings.SplitSeq(m.withKeys(text), ", ") {
+			commands = append(commands, strings.Fields(line))
+		}
+		if replies := strings.Join(m.session(n, commands...), ""); strings.HasPrefix(replies, "-") || strings.Contains(replies, "\n-") {
+			m.t.Fatalf("%s: %q", text, replies)
+		}
+	}
+}
+
+// multiOf is like pipelineOf for a MULTI across tablets.
+func multiOf(text string) sending {
+	return func(m *meter, n *sim.Machine) {
+		if reply := m.reply(n.Coordinate(multi(nil, strings.Split(m.withKeys(text), ",")...))); reply[0] != '*' {
+			m.t.Fatalf("%s: %q", text, reply)
+		}
+	}
+}
+
+func readAt(level request.Level) sending {
+	return func(m *meter, n *sim.Machine) {
+		if reply := m.reply(direct(n, level, line("GET", key(0)))); reply[0] == '-' {
+			m.t.Fatalf("a read at the level %s: %q", level, reply)
+		}
+	}
+}
+
+func (m *meter) withKeys(text string) string {
+	return strings.NewReplacer("@0", "{"+key(0)+"}", "@1", "{"+m.far[0]+"}", "@2", "{"+m.far[1]+"}").Replace(text)
+}
+
+// cost returns the round trips and syncs of a request, which follows another one unless before is nil. The node has sent it before.
+func (m *meter) cost(n *sim.Machine, before, s sending) string {
+	s(m, n)
+	s(m, n)
+	m.run(5 * meteredTrip) // the locks and the leases end
+	if before != nil {
+		before(m, n)
+		m.run(turnaround)
+	}
+	begun := m.Now()
+	s(m, n)
+	took := m.Now() - begun + meteredSync/2
+	trips, syncs := took/meteredTrip, took%meteredTrip/meteredSync
+	switch {
+	case syncs > 0:
+		return fmt.Sprintf("%dR + %dS", trips, syncs)
+	case trips > 0:
+		return fmt.Sprintf("%dR", trips)
+	}
+	return "0"
+}
+
+var updatePage = flag.Bool("update", false, "write the table in doc/distance.md instead of comparing it")
+
+// Most programs send one request after the other, so they feel each round trip. All requests of a row take the same, with and without history.
+func TestRoundTripsAreThoseOfTheManual(t *testing.T) {
+	lease := func(m *meter, _ *sim.Machine) { pipelineOf("GET @0")(m, m.Leader(0)) }
+	across := multiOf("INCR @1a, INCR @2a")
+	rows := []struct {
+		what     string
+		before   sending
+		requests []sending
+	}{
+		{"a write, a pipeline, a script or a transaction in one tablet", nil, []sending{
+			pipelineOf("SET @0a 1"), pipelineOf("GET @0a, EXPIRE @0a 100"), pipelineOf("INCR @0a, TTL @0a"),
+			pipelineOf("GET @0a, SET @0a 2, GET @0a, DEL @0b, TTL @0a"), pipelineOf("EVAL return(redis.call('time')) 1 @0a"),
+		}},
+		{"a read with a [lease](consistency.md#read-leases); so is a script or function with `no-writes`, after its first calls", func(m *meter, n *sim.Machine) {
+			lease(m, n)
+			lease(m, n) // renews it
+		}, []sending{pipelineOf("GET @0a")}},
+		{"a read without a lease: after 0.2 s without requests, and always if a round trip takes 190 ms or more", nil, []sending{pipelineOf("GET @0a")}},
+		{"a read at the level `session` or `stale`, on a node with a recent replica", nil, []sending{
+			readAt(request.Level{Kind: request.Session}), readAt(request.Level{Kind: request.Stale, Age: time.Minute}),
+		}},
+		{"MULTI, MSET or DEL across tablets; their leader is the coordinator, which leads tablet 0", nil, []sending{
+			across, pipelineOf("MSET @0a 1 @1a 1 @2a 1"), pipelineOf("DEL @1a @2a"),
+		}},
+		{"the same right after another one, on other keys", across, []sending{multiOf("INCR @1b, INCR @2b")}},
+		{"the same right after another one, on the same keys", across, []sending{across}},
+		{"a script or a command such as RENAME across tablets", nil, []sending{
+			pipelineOf("COPY @1a @2a REPLACE"), pipelineOf("EVAL return(redis.call('mset',KEYS[1],1,KEYS[2],1)) 2 @1a @2a"),
+		}},
+	}
+	meters := []*meter{newMeter(t, format.Newest, true)}
+	if !testing.Short() {
+		meters = append(meters, newMeter(t, format.Newest, false))
+	}
+	table := "\n| | at the leader's node | at another node |\n|---|--:|--:|\n"
+	for _, row := range rows {
+		var costs []string
+		for _, m := range meters {
+			for _, s := range row.requests {
+				costs = append(costs, m.cost(m.Leader(0), row.before, s)+" | "+m.cost(m.Follower(0), row.before, s))
+			}
+		}
+		if len(slices.Compact(slices.Clone(costs))) > 1 {
+			t.Errorf("%s: the requests differ, with and without history: %q", row.what, costs)
+		}
+		table += "| " + row.what + " | " + costs[0] + " |\n"
+	}
+	checkTable(t, "../../doc/distance.md", table+"\n")
+}
+
+// checkTable compares the generated table of a page with a text, or writes it.
+func checkTable(t *testing.T, path, table string) {
+	t.Helper()
+	const begin, end = "-update writes this table -->\n", "<!-- end of the table -->"
+	text, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	before, rest, _ := strings.Cut(string(text), begin)
+	switch got, after, ok := strings.Cut(rest, end); {
+	case !ok:
+		t.Fatalf("%s lacks the marks around its table", path)
+	case *updatePage:
+		if err := os.WriteFile(path, []byte(before+begin+table+end+after), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	case got != table:
+		t.Errorf("the manual has other counts than these; go test ./internal/core -run ThoseOfTheManual -update writes them:%s", table)
+	}
+}
+
+// Before its record can travel with the Commit, a MULTI with history is faster in a central batch.
+func TestRoundTripsWithHistoryInFormat6(t *testing.T) {
+	m := newMeter(t, format.RecordsWithCommits.Since-1, true)
+	m.want("a MULTI across tablets", m.cost(m.Leader(0), nil, multiOf("INCR @1a, INCR @2a")), "4R + 2S")
 }
 
 // A script with the flag no-writes is a read, once its node knows that. EVAL still stores it for all nodes, also after a flush.

@@ -38,8 +38,9 @@ type Machine struct {
 
 	// CommandMemory is that of membership.Config, for the next process.
 	CommandMemory uint32
-	// diskLatency bounds the duration of a sync.
+	// diskLatency bounds the duration of a sync. With steadyDisk, it is that duration.
 	diskLatency time.Duration
+	steadyDisk  bool
 	// held is set by HoldSyncs. endSync then ends the current sync.
 	held    bool
 	endSync func()
@@ -290,6 +291,9 @@ func (m *Machine) Refused() string { return m.refused }
 
 // SlowDisk bounds the duration of a sync. Each one takes a random part of it.
 func (m *Machine) SlowDisk(latency time.Duration) { m.diskLatency = latency }
+
+// SteadyDisk makes each sync take the same time, so that a test can count them.
+func (m *Machine) SteadyDisk(latency time.Duration) { m.diskLatency, m.steadyDisk = latency, true }
 
 // Syncing reports whether the process waits for its disk.
 func (m *Machine) Syncing() bool {

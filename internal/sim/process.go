@@ -204,6 +204,9 @@ func (p *Process) write(w *kv.Write, sync bool) error {
 func (p *Process) beginSync(pending kv.Pending) {
 	m := p.m
 	lasts := between(m.chance.syncs, 50*time.Microsecond, m.diskLatency)
+	if m.steadyDisk {
+		lasts = m.diskLatency
+	}
 	if m.cutIn > 0 {
 		if m.cutIn--; m.cutIn == 0 {
 			at := usualLatency / 100
