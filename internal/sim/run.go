@@ -619,7 +619,7 @@ func (r *run) within(limit time.Duration, wrong func() string) bool {
 		if why == "" {
 			return true
 		}
-		if w.now > end {
+		if w.now > end || len(w.violations) > 0 { // a violation stops the time
 			w.violate("when all was quiet: %s", why)
 			return false
 		}
