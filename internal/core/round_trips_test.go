@@ -32,11 +32,11 @@ func (w *world) roundTrips(n *sim.Machine, commands ...[]string) (trips int, rep
 	return int((w.Now() - begun + countedTrip/2) / countedTrip), strings.Join(strings.Fields(strings.Join(q.Replies, "")), " ")
 }
 
-// A meter tells round trips from syncs by their lengths: seven syncs take less than one round trip.
-const meteredTrip, meteredSync = 120 * time.Millisecond, 16 * time.Millisecond
+// A meter tells round trips from syncs by their lengths: five syncs take less than one round trip, and a lease outlasts one and a half.
+const meteredTrip, meteredSync = 100 * time.Millisecond, 16 * time.Millisecond
 
-// turnaround is the time from a reply to the client's next request.
-const turnaround = 200 * time.Microsecond
+// turnaround is the time from a reply to the client's next request. It exceeds the random delays of syncs.
+const turnaround = meteredSync / 4
 
 // meter is a cluster of three nodes in which each round trip and each sync takes the same time.
 type meter struct {
@@ -104,6 +104,26 @@ func readAt(level request.Level) sending {
 	}
 }
 
+// withLease waits until the leader of tablet 0 has a lease that outlasts the way of a request.
+func withLease(m *meter, _ *sim.Machine) {
+	leader := m.Leader(0)
+	direct(leader, request.Level{}, line("GET", key(0)))
+	m.until(time.Second, "a lease", func() bool {
+		end, _ := leader.Core().Replica(0).Lease(leader.Now().Mono)
+		return end > leader.Now().Mono+meteredTrip*2/3
+	})
+}
+
+// withoutLease waits until the leader of tablet 0 has no lease, and sends no heartbeats that would bring one.
+func withoutLease(m *meter, _ *sim.Machine) {
+	leader := m.Leader(0)
+	m.until(time.Minute, "the end of the lease", func() bool {
+		g := leader.Core().Replica(0)
+		end, _ := g.Lease(leader.Now().Mono)
+		return g.Quiescent() && end <= leader.Now().Mono
+	})
+}
+
 func (m *meter) withKeys(text string) string {
 	return strings.NewReplacer("@0", "{"+key(0)+"}", "@1", "{"+m.far[0]+"}", "@2", "{"+m.far[1]+"}").Replace(text)
 }
@@ -112,7 +132,7 @@ func (m *meter) withKeys(text string) string {
 func (m *meter) cost(n *sim.Machine, before, s sending) string {
 	s(m, n)
 	s(m, n)
-	m.run(5 * meteredTrip) // the locks and the leases end
+	m.run(5 * meteredTrip) // the locks end
 	if before != nil {
 		before(m, n)
 		m.run(turnaround)
@@ -134,7 +154,6 @@ var updatePage = flag.Bool("update", false, "write the table in doc/distance.md 
 
 // Most programs send one request after the other, so they feel each round trip. All requests of a row take the same, with and without history.
 func TestRoundTripsAreThoseOfTheManual(t *testing.T) {
-	lease := func(m *meter, _ *sim.Machine) { pipelineOf("GET @0")(m, m.Leader(0)) }
 	across := multiOf("INCR @1a, INCR @2a")
 	rows := []struct {
 		what     string
@@ -145,11 +164,8 @@ func TestRoundTripsAreThoseOfTheManual(t *testing.T) {
 			pipelineOf("SET @0a 1"), pipelineOf("GET @0a, EXPIRE @0a 100"), pipelineOf("INCR @0a, TTL @0a"),
 			pipelineOf("GET @0a, SET @0a 2, GET @0a, DEL @0b, TTL @0a"), pipelineOf("EVAL return(redis.call('time')) 1 @0a"),
 		}},
-		{"a read with a [lease](consistency.md#read-leases); so is a script or function with `no-writes`, after its first calls", func(m *meter, n *sim.Machine) {
-			lease(m, n)
-			lease(m, n) // renews it
-		}, []sending{pipelineOf("GET @0a")}},
-		{"a read without a lease: after 0.2 s without requests, and always if a round trip takes 190 ms or more", nil, []sending{pipelineOf("GET @0a")}},
+		{"a read with a [lease](consistency.md#read-leases); so is a script or function with `no-writes`, after its first calls", withLease, []sending{pipelineOf("GET @0a")}},
+		{"a read without a lease: after 0.2 s without requests, and always if a round trip takes 190 ms or more", withoutLease, []sending{pipelineOf("GET @0a")}},
 		{"a read at the level `session` or `stale`, on a node with a recent replica", nil, []sending{
 			readAt(request.Level{Kind: request.Session}), readAt(request.Level{Kind: request.Stale, Age: time.Minute}),
 		}},
