@@ -9,7 +9,7 @@ var (
 	CoordinatorDeadlines = define(seven, "A request tells the coordinator how much of its timeout is left. One that would end too late is not begun, and answers TRYAGAIN.")
 	MastersOfEvents      = define(seven, "With `cluster-events own`, the notifications of a write across tablets come from the masters of its keys.")
 	ReadsAtEdges         = define(seven, "Short reads before and after the writes of a pipeline join their log entry, which saves a round trip.")
-	ReadingScripts       = define(seven, "A script or function with the flag `no-writes` takes no log entry, unless its pipeline has writes.")
+	ReadingScripts       = define(seven, "A script or function with the flag `no-writes` takes no log entry, unless its pipeline has writes or changes tablets often.")
 	SparseBitOps         = define(seven, "BITOP reads only the stored pieces of bitmaps, unless it is NOT. Their zeros count for none of its limits.")
 	NewHeaders           = define(seven, "With the cursor -1, LOADCHUNK replaces the header of a filter or sketch, so a standby or an import changes a large one in place.")
 	LeadingMasters       = define(seven, "In a cluster with one tablet, the master of the Sentinels becomes the leader, which saves a round trip.")

@@ -13,7 +13,7 @@ import (
 // in each period of its TTL.
 
 // maxEarlyBytes is the size of the largest record whose entry may be early, because the move of the entry writes the record again.
-const maxEarlyBytes = 1 << 10
+const maxEarlyBytes = 4 << 10
 
 // updateIndex gives a key whose record r replaces old its entry in the index, and sets r.Indexed. The stored key is in v.key.
 func (v *writeView) updateIndex(key []byte, old, r *record.Record) {
@@ -55,5 +55,5 @@ func (v *writeView) settleIndex(key []byte, r record.Record) {
 	stored := bytes.Clone(v.key)
 	value := r.AppendStored(make([]byte, 0, r.Size()), stored)
 	v.m.Tx.Set(stored, value)
-	v.work += len(value)
+	v.work, v.written = v.work+len(value), v.written+len(stored)+len(value)
 }

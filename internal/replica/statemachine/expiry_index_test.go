@@ -59,7 +59,7 @@ func TestPostponedExpiriesChangeNothing(t *testing.T) {
 	forms := []string{
 		"SET KEY v PX LIFE", "SET KEY w KEEPTTL", "SET KEY v", "PEXPIRE KEY LIFE", "PEXPIRE KEY LIFE", "GETEX KEY PX LIFE", "PERSIST KEY",
 		"DEL KEY", "RENAME KEY OTHER", "COPY KEY OTHER REPLACE", "MOVE KEY 1", "_swap 0 1", "HSET KEY OTHER v", "APPEND KEY x",
-		"HSETEX KEY PX LIFE FIELDS 1 OTHER v", "HPEXPIRE KEY LIFE FIELDS 1 OTHER", "PTTL KEY", "APPEND KEY " + strings.Repeat("x", 600),
+		"HSETEX KEY PX LIFE FIELDS 1 OTHER v", "HPEXPIRE KEY LIFE FIELDS 1 OTHER", "PTTL KEY", "APPEND KEY " + strings.Repeat("x", maxEarlyBytes*2/3),
 	}
 	early := 0
 	rapid.Check(t, func(t *rapid.T) {
@@ -141,5 +141,20 @@ func TestTheMoveOfAnEarlyEntryIsNoChange(t *testing.T) {
 	}
 	if after.Version != before.Version || after.ChangeID() != before.ChangeID() || p.state.Sizes != sizes || r.Expired != 0 || len(r.Events) > 0 {
 		t.Errorf("the move makes %+v of %+v, with the result %+v", after, before, r)
+	}
+}
+
+// The moves of one entry of the log write no more than its commands could.
+func TestTheMovesOfAnEntryAreBounded(t *testing.T) {
+	p, keys, value := newPart(t), KeyList{}, strings.Repeat("v", maxEarlyBytes-100)
+	for i := range 3 * maxEntryBytes / 2 / maxEarlyBytes {
+		p.at(someTime, fmt.Sprint("SET k", i, " ", value, " PX 100"))
+		p.at(someTime, fmt.Sprint("PEXPIRE k", i, " 1000"))
+		keys.add(0, fmt.Append(nil, "k", i))
+	}
+	p.flush()
+	r := p.apply(Entry{Kind: Expiry, Time: someTime + 100, Commands: keys})
+	if n := p.applier.PendingBytes(); !r.MoreExpired || n < maxEntryBytes || n > maxEntryBytes+maxEntryBytes/8 {
+		t.Errorf("the entry writes %d bytes, want about %d; it leaves the rest to the next one: %v", n, maxEntryBytes, r.MoreExpired)
 	}
 }
