@@ -202,6 +202,37 @@ func TestAMasterWithASlowDiskDoesNotLead(t *testing.T) {
 	s.awaitLeader(10*time.Second, master)
 }
 
+// The placement alone would keep the tablet at this master.
+func TestAFirstTargetWithASlowDiskDoesNotLead(t *testing.T) {
+	s, master := placed(t, sim.Config{Seed: 9655}, true)
+	s.awaitLeader(7*time.Second, master)
+	master.SlowDisk(400 * time.Millisecond)
+	for range 80 {
+		s.must(master, "INCR", "n")
+		s.run(100 * time.Millisecond)
+	}
+	s.until(5*time.Second, "another leader", func() bool { return s.Leader(0) != nil && s.Leader(0) != master })
+	s.keeps(70*time.Second, s.Leader(0))
+}
+
+// Only the master sees the node whose disk is faster, so it finds itself slow, and the first target finds it fit.
+func TestViewsThatDifferDoNotSwingTheLeadership(t *testing.T) {
+	s, first := placed(t, sim.Config{Seed: 9657}, false)
+	master, fast := s.nodes[0], s.nodes[3-slices.Index(s.nodes, first)]
+	s.awaitLeader(7*time.Second, master)
+	term := master.Core().Replica(0).Term()
+	s.Sever(first, fast)
+	master.SlowDisk(400 * time.Millisecond)
+	first.SlowDisk(400 * time.Millisecond)
+	for range 500 {
+		master.Ask("INCR", "n")
+		s.run(100 * time.Millisecond)
+	}
+	if changes := master.Core().Replica(0).Term() - term; changes > 3 {
+		t.Errorf("the leader has changed %d times in 50 s", changes)
+	}
+}
+
 // A master whose replica is behind would stop the writes for a transfer that cannot succeed.
 func TestAMasterThatIsBehindDoesNotLead(t *testing.T) {
 	s := newSentinels(t, sim.Config{Seed: 9660, Tablets: 1})

@@ -4,7 +4,8 @@
 // the tablet's targets changes, so no replica moves:
 //   - A target is fit if it can lead, has neither damage nor a slow disk, is in a leader zone if there are any, and is not far from its majority.
 //   - A fit master comes first once all Sentinels have named it for standsFor. A node chooses a master at most once in chooseEvery.
-//   - A fit leader comes next. So it stays while the Sentinels disagree, and while it waits to be chosen as the master.
+//   - A fit leader comes next. So it stays while the Sentinels disagree, and once it is the master.
+//   - The other fit targets come before the unfit ones.
 //
 // Every node chooses, from the statuses of the members, so that the next leader knows when the last choice was made.
 // The package is pure.
@@ -58,7 +59,13 @@ func (m *Master) Tick() {
 	if m.fit, master = m.look(); master != m.master {
 		m.master, m.since, m.chosen = master, now, false
 	}
-	if !m.chosen && !master.IsZero() && now >= max(m.since+standsFor, m.chooseAt) {
+	if master.IsZero() {
+		return
+	}
+	// A choice ends when the master leads. If it finds itself unfit and hands over, this node must not hand back at once.
+	if n, _ := m.Node.Members.Node(master); n.Status.Leads > 0 {
+		m.chosen = false
+	} else if !m.chosen && now >= max(m.since+standsFor, m.chooseAt) {
 		m.chosen, m.chooseAt = true, now+chooseEvery
 	}
 }
@@ -111,6 +118,9 @@ func (m *Master) fitAmong(targets []ident.NodeID) []ident.NodeID {
 func (m *Master) Order(g *tablet.Group, targets []ident.NodeID) []ident.NodeID {
 	if len(m.fit) == 0 || g.Tablet() == serving.System || m.Node.Slots().Len() > 1 {
 		return targets
+	}
+	for _, id := range slices.Backward(m.fit) {
+		targets = withFirst(targets, id)
 	}
 	if slices.Contains(m.fit, m.Node.Self) {
 		targets = withFirst(targets, m.Node.Self)
