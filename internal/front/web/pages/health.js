@@ -84,7 +84,7 @@ function families({ families: f }) {
 function headline({ healthy, tablets: { unavailable, total } }) {
   if (healthy) return ["good", "Healthy"];
   if (!unavailable) return ["warn", "Not healthy"];
-  return ["bad", `${unavailable < total ? "Some" : "All"} keys are unavailable`];
+  return ["bad", `${unavailable < total ? "Some" : "All"} keys are unavailable through this node`];
 }
 
 /** @returns {Child[]} */
