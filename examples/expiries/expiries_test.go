@@ -133,3 +133,12 @@ func TestGapsAreInTheStream(t *testing.T) {
 		}
 	}
 }
+
+// A damaged key may have expired, so it is a gap. An evicted one has not.
+func TestOtherCauses(t *testing.T) {
+	del := func(key string) []any { return []any{int64(0), "DEL", key} }
+	got := expiries([]any{[]any{nil, nil, nil, []any{del("a"), del("b")}, []any{[]any{int64(0), "evicted"}, []any{int64(1), "damaged"}}}})
+	if len(got) != 1 || got[0][0] != "gap" || got[0][1] != "b has gone with the cause damaged" {
+		t.Errorf("the entries are %q", got)
+	}
+}

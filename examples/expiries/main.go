@@ -90,7 +90,9 @@ func expiries(transactions []any) (all []entry) {
 			cause := c.([]any)                        // place, cause, and perhaps value
 			del := commands[cause[0].(int64)].([]any) // database, DEL, key
 			switch {
-			case del[0] != int64(0), cause[1] != "expired":
+			case del[0] != int64(0), cause[1] == "evicted":
+			case cause[1] != "expired":
+				all = append(all, entry{"gap", fmt.Sprintf("%s has gone with the cause %s", del[2], cause[1])})
 			case len(cause) > 2:
 				all = append(all, entry{"key", del[2], "value", cause[2]})
 			default:
