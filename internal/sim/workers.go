@@ -3,6 +3,7 @@ package sim
 import (
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -142,19 +143,27 @@ func (q *Workers) Left() (n int) {
 
 // check requires that the lists are empty, and that each missing job has a command without a clear result. The cluster has to be settled.
 func (q *Workers) check() {
+	for before := math.MaxInt; q.missing() > 0 && q.missing() < before; { // far workers are slower than the producer
+		before = q.missing()
+		q.w.Run(2 * sec)
+	}
 	for _, key := range q.keys {
 		c := q.send(q.w.serving(q.w.generator("the audit of the jobs")), nil, "LLEN", key)
 		if q.w.Until(time.Minute, c.Over); c.Reply() != ":0\r\n" {
 			q.w.violate("workers wait for %s, although LLEN answers %s", key, say(c.Reply()))
 		}
 	}
-	missing := 0
-	for _, j := range q.jobs {
-		if j.added > 0 && j.taken == 0 {
-			missing++
-		}
-	}
-	if missing > q.unsure {
+	if missing := q.missing(); missing > q.unsure {
 		q.w.violate("%s lost, and only %s without a clear result", plural(missing, "job"), plural(q.unsure, "BLPOP"))
 	}
+}
+
+// missing returns the number of jobs that were added for certain, and that no worker has got.
+func (q *Workers) missing() (n int) {
+	for _, j := range q.jobs {
+		if j.added > 0 && j.taken == 0 {
+			n++
+		}
+	}
+	return n
 }
