@@ -89,7 +89,9 @@ func rollOut(t *testing.T, from release) {
 		}
 	}
 	r.restart(c.Nodes[4], r.today)
-	r.awaitDivided(from.format >= 6)
+	if from.format < 6 { // in format 6 with history, only long batches are divided
+		r.awaitDivided(false)
+	}
 	must(t, c.Raise(step(t, "raising the format"), c.Nodes[2], newest))
 	if from.format >= 3 {
 		r.awaitDivided(true)
