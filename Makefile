@@ -123,7 +123,7 @@ short: bin/short.work
 	exit $$failed
 
 .PHONY: check
-check: packages stages ## after make test: lint, the tests at full size, the race detector, real Redis and clients; half an hour on two cores
+check: packages stages ## after make test: lint, the tests at full size, the race detector, real Redis and clients; up to an hour on two cores
 	@bin/tools/stages -beside '$(CHECK_BESIDE)' $(CHECK_STAGES)
 
 .PHONY: soak release-check
