@@ -12,12 +12,13 @@ type Run struct {
 	Key string
 }
 
-// NextRun begins a run after the runs that have files.
-func (r *Record) NextRun(present []Run) Run {
+// NextRun begins a run after the runs that have files. Its number is at least the time, so it also exceeds those of the runs that a restore
+// has undone, and that other copies still have.
+func (r *Record) NextRun(present []Run, unixMilli uint64) Run {
 	for _, run := range present {
 		r.Run = max(r.Run, run.Number)
 	}
-	r.Run++
+	r.Run = max(r.Run+1, unixMilli)
 	return Run{r.Run, r.Key.Digest}
 }
 

@@ -140,3 +140,37 @@ func TestAnEmptyNodeLeavesTheDataOfRedis(t *testing.T) {
 		}
 	})
 }
+
+// A restore makes the node's history branch. An archive from the abandoned branch has seen more starts than the node.
+func TestAnArchiveFromBeforeARestore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := savedWorld(t)
+		restartAndPack := func() map[string]string {
+			time.Sleep(time.Minute)
+			w.reopen()
+			w.stop()
+			names, err := fs.Glob(os.DirFS(w.path), nodeDir+"/*")
+			w.must(err)
+			archive := map[string]string{}
+			for _, name := range names {
+				archive[name] = w.read(name)
+			}
+			return archive
+		}
+		unpack := func(archive map[string]string) {
+			for name, text := range archive {
+				w.put(name, text)
+			}
+		}
+		first := restartAndPack()
+		restartAndPack()
+		abandoned := restartAndPack()
+		w.must(errors.Join(os.RemoveAll(w.at(nodeDir)), os.Mkdir(w.at(nodeDir), 0o700)))
+		unpack(first)
+		restartAndPack()
+		unpack(abandoned)
+		if _, _, err := w.open(w.Files); err == nil || !strings.Contains(err.Error(), "a copy was put over it") {
+			t.Fatalf("the start returns %v", err)
+		}
+	})
+}

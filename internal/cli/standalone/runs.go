@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/quorddb/quord/internal/cli/lineage"
 )
@@ -34,7 +35,7 @@ func (d *Dir) runPath(r lineage.Run) string {
 func (d *Dir) nextRun() error {
 	earlier := d.runs()
 	defer func() { d.ownRuns = d.runs() }()
-	next := d.lineage.NextRun(earlier)
+	next := d.lineage.NextRun(earlier, uint64(max(time.Now().UnixMilli(), 0)))
 	if err := d.storeLineage(); err != nil {
 		return err
 	}
@@ -63,6 +64,6 @@ func (d *Dir) noticeOverlay() bool {
 // Stopped records that the node has stopped, so that a copy from its run differs from the directory.
 func (d *Dir) Stopped() {
 	if d.prepared && !d.noticeOverlay() {
-		_ = d.nextRun() // without it, only such a copy goes unnoticed
+		_ = d.nextRun() // without it, such a copy is left to the checks of the store
 	}
 }

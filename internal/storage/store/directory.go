@@ -76,8 +76,8 @@ func (s *Store) removed() bool {
 	return s.dirGone() // some file systems count no links at all
 }
 
-// CheckDir returns the error of the store. If the directory is gone, it makes the store fail first. A sync notices only
-// that the directory was removed, so the node calls CheckDir about once a second.
+// CheckDir returns the error of the store. If the directory is gone, or a copy was put over it, it makes the store fail first. A sync
+// notices only that the directory was removed, so the node calls CheckDir about once a second.
 func (s *Store) CheckDir() error {
 	if !s.reads.enter() {
 		return kv.ErrClosed
@@ -85,6 +85,9 @@ func (s *Store) CheckDir() error {
 	defer s.reads.leave()
 	if s.Err() == nil && s.dirGone() {
 		return s.fail("look for "+s.dirIdentity.name, ErrDirGone)
+	}
+	if s.Err() == nil && s.dirIdentity.file != nil && !s.stamp.renew(s.cfg.Dir, s.journal.Last()) {
+		return s.fail("read "+stampFile, ErrOverlaid)
 	}
 	return s.Err()
 }

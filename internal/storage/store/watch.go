@@ -116,6 +116,7 @@ type watchedFile struct {
 }
 
 func (f watchedFile) Write(p []byte) (int, error) {
+	defer f.fs.store.stamp.appends.Add(1)
 	n := 0
 	_, err := retryIfFull(f.fs.store, func() (int, error) {
 		m, err := f.File.Write(p[n:])

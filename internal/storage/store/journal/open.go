@@ -194,7 +194,8 @@ func (r *replayScan) follows(number uint64) error {
 	if number == r.last+1 || number > r.last && number <= r.after+1 {
 		return nil
 	}
-	return fmt.Errorf("%w: record %d follows record %d", ErrDamaged, number, r.last)
+	return fmt.Errorf("%w: record %d follows record %d: if a copy was put over the data directory, remove that directory, "+
+		"and put the copy back again", ErrDamaged, number, r.last)
 }
 
 // skip finds the next valid record after damage at offset at. It returns false if the damage may have affected records
