@@ -194,7 +194,7 @@ func (a *app) runStandalone(ctx context.Context, s *redisconf.Settings, out io.W
 		started()
 		standalone.Announce(s, out, log)
 	})
-	dir.Stopped()
+	dir.Stopped(err)
 	if err == nil && dump.HasAllWrites() {
 		dir.MarkSaved()
 	}

@@ -26,3 +26,8 @@ func IsUnusable(err error) bool {
 	is := func(target error) bool { return errors.Is(err, target) }
 	return is(kv.ErrCorrupt) || errors.As(err, new(filesError)) && !slices.ContainsFunc(curable, is)
 }
+
+// LostItsFiles reports whether an error of a node says that its files were removed or replaced while it ran.
+func LostItsFiles(err error) bool {
+	return errors.Is(err, store.ErrDirGone) || errors.Is(err, store.ErrOverlaid)
+}

@@ -15,8 +15,9 @@ type Record struct {
 	// Imported is the data that the first start has loaded, and Began the Unix time of that start.
 	Imported Data  `json:"imported"`
 	Began    int64 `json:"began"`
-	// Run is the number of the latest Run.
-	Run uint64 `json:"run"`
+	// Run is the number of the latest Run. Earlier has those before it in ascending order, up to maxEarlier of the latest.
+	Run     uint64   `json:"run"`
+	Earlier []uint64 `json:"earlier"`
 	// Known has the files that the node has imported or written, or has been told to do without.
 	Known map[string]Known `json:"known"`
 }

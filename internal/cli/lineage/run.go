@@ -12,18 +12,27 @@ type Run struct {
 	Key string
 }
 
-// NextRun begins a run after the runs that have files. Its number is at least the time, so it also exceeds those of the runs that a restore
+// maxEarlier bounds Record.Earlier.
+const maxEarlier = 1000
+
+// NextRun begins a run after the runs that have files. Its number is at least the time, so it differs from those of the runs that a restore
 // has undone, and that other copies still have.
 func (r *Record) NextRun(present []Run, unixMilli uint64) Run {
+	earlier := append(slices.Clone(r.Earlier), r.Run)
 	for _, run := range present {
-		r.Run = max(r.Run, run.Number)
+		earlier = append(earlier, run.Number)
 	}
-	r.Run = max(r.Run+1, unixMilli)
+	slices.Sort(earlier)
+	earlier = slices.Compact(earlier)
+	r.Earlier, r.Run = earlier[max(len(earlier)-maxEarlier, 0):], max(earlier[len(earlier)-1]+1, unixMilli)
 	return Run{r.Run, r.Key.Digest}
 }
 
-// IsOverlaid reports whether an earlier copy, or one of another node, was put over the directory. Earlier runs are harmless: a backup by
-// rsync without --delete collects them.
+// IsOverlaid reports whether a run has a file that is no part of the node's history. The runs that have led to the latest one are
+// harmless: a backup by rsync without --delete collects them.
 func (r *Record) IsOverlaid(present []Run) bool {
-	return slices.ContainsFunc(present, func(run Run) bool { return run.Number > r.Run || run.Key != r.Key.Digest })
+	return slices.ContainsFunc(present, func(run Run) bool {
+		forgotten := len(r.Earlier) == maxEarlier && run.Number < r.Earlier[0]
+		return run.Key != r.Key.Digest || run.Number != r.Run && !forgotten && !slices.Contains(r.Earlier, run.Number)
+	})
 }

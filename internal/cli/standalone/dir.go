@@ -125,10 +125,7 @@ func (d *Dir) awaitLock() (err error) {
 			return err
 		}
 		err = syscall.Flock(int(d.lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
-		// The holder of the lock may have renamed the directory. After an error, the two are not the same.
-		locked, _ := d.lock.Stat()
-		named, _ := os.Stat(d.Path)
-		if err == nil && os.SameFile(locked, named) {
+		if err == nil && isNamed(d.lock, d.Path) { // the holder of the lock may have renamed the directory
 			return nil
 		}
 		d.lock.Close()
@@ -243,6 +240,13 @@ func DirForServe(path string, log *slog.Logger) (string, error) {
 	}
 	warnOfNewerData(path, log)
 	return path, resume(path)
+}
+
+// isNamed reports whether path still leads to an open file. After an error, it returns false.
+func isNamed(f *os.File, path string) bool {
+	open, _ := f.Stat()
+	named, _ := os.Stat(path)
+	return os.SameFile(open, named)
 }
 
 func exists(path string) (bool, error) {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorddb/quord/internal/cli/redisconf"
 	"github.com/quorddb/quord/internal/front/operator"
+	"github.com/quorddb/quord/internal/storage/store"
 )
 
 // savedWorld returns a volume with a node that has saved a key at its stop.
@@ -91,7 +92,7 @@ func TestAnArchiveOverARunningNode(t *testing.T) {
 				t.Errorf("%+v: the dump of the archive is lost", c)
 			}
 			if !c.killed {
-				w.node.Stopped()
+				w.node.Stopped(nil)
 			}
 			w.kill()
 			if _, _, err := w.open(w.Files); err == nil || !strings.Contains(err.Error(), "a copy was put over it") {
@@ -141,36 +142,72 @@ func TestAnEmptyNodeLeavesTheDataOfRedis(t *testing.T) {
 	})
 }
 
-// A restore makes the node's history branch. An archive from the abandoned branch has seen more starts than the node.
-func TestAnArchiveFromBeforeARestore(t *testing.T) {
+// pack returns the files of the node.
+func (w *world) pack() map[string]string {
+	names, err := fs.Glob(os.DirFS(w.path), nodeDir+"/*")
+	w.must(err)
+	archive := map[string]string{}
+	for _, name := range names {
+		archive[name] = w.read(name)
+	}
+	return archive
+}
+
+// unpackInstead replaces the directory of the node with archives, one over the other.
+func (w *world) unpackInstead(archives ...map[string]string) {
+	w.must(errors.Join(os.RemoveAll(w.at(nodeDir)), os.Mkdir(w.at(nodeDir), 0o700)))
+	for _, archive := range archives {
+		for name, text := range archive {
+			w.put(name, text)
+		}
+	}
+}
+
+func (w *world) refusesOverlay() bool {
+	_, _, err := w.open(w.Files)
+	w.kill()
+	if err != nil && !strings.Contains(err.Error(), "a copy was put over it") {
+		w.Fatal(err)
+	}
+	return err != nil
+}
+
+// A restore makes the node's history branch. Only a copy over one of its own ancestors is whole.
+func TestArchivesOfTwoBranches(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := savedWorld(t)
 		restartAndPack := func() map[string]string {
 			time.Sleep(time.Minute)
 			w.reopen()
 			w.stop()
-			names, err := fs.Glob(os.DirFS(w.path), nodeDir+"/*")
-			w.must(err)
-			archive := map[string]string{}
-			for _, name := range names {
-				archive[name] = w.read(name)
-			}
-			return archive
+			return w.pack()
 		}
-		unpack := func(archive map[string]string) {
-			for name, text := range archive {
-				w.put(name, text)
+		first, _, abandoned := restartAndPack(), restartAndPack(), restartAndPack()
+		w.unpackInstead(first)
+		latest := restartAndPack()
+		for i, c := range []struct {
+			below, above map[string]string
+			refused      bool
+		}{{latest, abandoned, true}, {abandoned, latest, true}, {latest, first, true}, {first, latest, false}} {
+			if w.unpackInstead(c.below, c.above); w.refusesOverlay() != c.refused {
+				t.Errorf("case %d: want refused = %t", i, c.refused)
 			}
-		}
-		first := restartAndPack()
-		restartAndPack()
-		abandoned := restartAndPack()
-		w.must(errors.Join(os.RemoveAll(w.at(nodeDir)), os.Mkdir(w.at(nodeDir), 0o700)))
-		unpack(first)
-		restartAndPack()
-		unpack(abandoned)
-		if _, _, err := w.open(w.Files); err == nil || !strings.Contains(err.Error(), "a copy was put over it") {
-			t.Fatalf("the start returns %v", err)
 		}
 	})
+}
+
+// The store notices a copy that the records do not tell from the directory.
+func TestACopyThatHasStoppedTheNode(t *testing.T) {
+	for _, removedFirst := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			w := savedWorld(t)
+			if w.reopen(); removedFirst {
+				w.unpackInstead(w.pack())
+			}
+			w.node.Stopped(fmt.Errorf("the node has failed: %w", store.ErrDirGone))
+			if w.kill(); w.refusesOverlay() == removedFirst {
+				t.Errorf("the directory was removed first: %t, and the start does the opposite of what it should", removedFirst)
+			}
+		})
+	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/cli/lineage"
+	"github.com/quorddb/quord/internal/node"
 )
 
 // runFormat is that of the name of the empty file for a lineage.Run.
@@ -56,13 +57,25 @@ func (d *Dir) noticeOverlay() bool {
 	if err != nil || slices.Equal(stored, d.ownLineage) {
 		return false
 	}
-	later := lineage.Run{Number: d.lineage.Run + 1, Key: d.lineage.Key.Digest}
-	_ = os.WriteFile(d.runPath(later), nil, 0o600) // the next call tries again
+	d.markOverlay()
 	return true
 }
 
-// Stopped records that the node has stopped, so that a copy from its run differs from the directory.
-func (d *Dir) Stopped() {
+// markOverlay adds the file of a run that no record knows.
+func (d *Dir) markOverlay() {
+	later := lineage.Run{Number: d.lineage.Run + 1, Key: d.lineage.Key.Digest}
+	_ = os.WriteFile(d.runPath(later), nil, 0o600) // without it, the copy is left to the checks of the store
+}
+
+// Stopped records that the node has stopped with an error or nil, so that a copy from its run differs from the directory. If a copy has
+// stopped the node, the next start must fail: a service manager may begin it before the copy is complete.
+func (d *Dir) Stopped(cause error) {
+	if node.LostItsFiles(cause) {
+		if isNamed(d.lock, d.Path) {
+			d.markOverlay()
+		}
+		return
+	}
 	if d.prepared && !d.noticeOverlay() {
 		_ = d.nextRun() // without it, such a copy is left to the checks of the store
 	}

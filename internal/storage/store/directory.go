@@ -86,8 +86,8 @@ func (s *Store) CheckDir() error {
 	if s.Err() == nil && s.dirGone() {
 		return s.fail("look for "+s.dirIdentity.name, ErrDirGone)
 	}
-	if s.Err() == nil && s.dirIdentity.file != nil && !s.stamp.renew(s.cfg.Dir, s.journal.Last()) {
-		return s.fail("read "+stampFile, ErrOverlaid)
+	if s.checkStamp(); s.Err() == nil && s.dirIdentity.file != nil {
+		s.stamp.renew(s.cfg.Dir, s.journal.Last())
 	}
 	return s.Err()
 }

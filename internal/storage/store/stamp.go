@@ -18,8 +18,8 @@ var ErrOverlaid = errors.New("a copy was put over the data directory while the n
 
 const stampFile = "STAMP"
 
-// stamp is a short file that gets a new text when other files have changed. So each copy that differs from the directory brings an
-// earlier text, also with programs that skip equal files, or overwrite them in place.
+// stamp is a short file that gets a new text when other files have changed. So a copy that differs from the directory brings an
+// earlier text, also with programs that skip unchanged files, or overwrite files in place.
 type stamp struct {
 	// appends counts the writes to Pebble's files.
 	appends atomic.Uint64
@@ -30,27 +30,40 @@ type stamp struct {
 	changes uint64
 }
 
-// renew reports whether the file still has its text, and then replaces that if there are further changes. If in doubt, it returns true.
-func (m *stamp) renew(dir string, records uint64) (intact bool) {
+// replaced reports whether the file has lost its text. If in doubt, it returns false.
+func (m *stamp) replaced(dir string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	path := filepath.Join(dir, stampFile)
-	if found, err := os.ReadFile(path); err == nil && m.text != nil && !bytes.HasPrefix(found, m.text) {
+	if m.text == nil {
 		return false
 	}
+	found, err := os.ReadFile(filepath.Join(dir, stampFile))
+	return errors.Is(err, os.ErrNotExist) || err == nil && !bytes.HasPrefix(found, m.text)
+}
+
+// checkStamp makes the store fail if a copy was put over its directory.
+func (s *Store) checkStamp() {
+	if s.Err() == nil && s.stamp.replaced(s.cfg.Dir) {
+		_ = s.fail("read "+stampFile, ErrOverlaid) // Err has it
+	}
+}
+
+// renew replaces the text if there are further changes. After an error, the next call tries again.
+func (m *stamp) renew(dir string, records uint64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	changes := records + m.appends.Load()
 	if m.text != nil && changes == m.changes {
-		return true
+		return
 	}
 	m.text, m.changes = nil, changes
 	// A file that is truncated or replaced would make some file systems write it to the disk at once.
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE, 0o600)
+	f, err := os.OpenFile(filepath.Join(dir, stampFile), os.O_WRONLY|os.O_CREATE, 0o600)
 	if err != nil {
-		return true
+		return
 	}
 	text := fmt.Appendf(nil, "%020d\n", time.Now().UnixNano())
 	if _, err := f.Write(text); errors.Join(err, f.Close()) == nil {
 		m.text = text
 	}
-	return true
 }

@@ -104,7 +104,7 @@ func openCounter(t *testing.T) (*counter, store.Config) {
 
 func TestACopyOverAnOpenStore(t *testing.T) {
 	for _, inPlace := range []bool{false, true} {
-		for _, change := range []string{"none", "a Write", "a checkpoint"} {
+		for _, change := range []string{"none", "a Write", "a checkpoint", "no stamp"} {
 			c, cfg := openCounter(t)
 			if err := c.CheckDir(); err != nil {
 				t.Fatal(err)
@@ -115,7 +115,7 @@ func TestACopyOverAnOpenStore(t *testing.T) {
 				want = nil
 			case "a Write":
 				c.count(t, 1)
-			default:
+			case "a checkpoint":
 				if err := c.Checkpoint(); err != nil {
 					t.Fatal(err)
 				}
@@ -127,7 +127,16 @@ func TestACopyOverAnOpenStore(t *testing.T) {
 				a = archive(t, cfg.Dir) // the store may have prepared a file
 			}
 			a.unpack(t, cfg.Dir, inPlace)
-			if err := c.CheckDir(); !errors.Is(err, want) {
+			if change == "no stamp" { // rsync --delete with the copy of an earlier release
+				if err := os.Remove(filepath.Join(cfg.Dir, "STAMP")); err != nil {
+					t.Fatal(err)
+				}
+			}
+			notice := c.CheckDir
+			if inPlace {
+				notice = c.Close
+			}
+			if err := notice(); !errors.Is(err, want) {
 				t.Errorf("in place: %t, change: %s: %v", inPlace, change, err)
 			}
 		}
