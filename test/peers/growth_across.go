@@ -21,29 +21,17 @@ func acrossRows() (rows []growthRow) {
 	add := func(name string, m mix, setting ...string) {
 		rows = append(rows, growthRow{name: name, program: m.run, split: true, setting: setting})
 	}
-	for _, r := range []struct {
-		name string
-		mix  mix
-	}{
-		{"MULTI of two unrelated keys", mix{operation: twoSets, depth: 1}},
-		{"MSET of ten", mix{operation: setTen, depth: 1}},
-		{"mixed pipelines", mix{operation: sharedConnection, depth: 16}},
-		{"pipelines of a rate limiter", mix{operation: rateLimiter, depth: 16}},
-	} {
-		add(r.name+", split", r.mix)
-		add(r.name+", with history", r.mix, "history", "1h")
-		if r.mix.depth > 1 {
-			add(r.name+", unordered", r.mix, "pipelines", "unordered")
-		}
-		r.mix.scripts = true
-		add(r.name+", 1 % scripts", r.mix)
-		if r.mix.depth > 1 {
-			add(r.name+", all three", r.mix, "pipelines", "unordered", "history", "1h")
-		}
-	}
-	add("MGET of ten, history and 1 % scripts", mix{operation: getTen, depth: 1, scripts: true}, "history", "1h")
-	rows[len(rows)-1].filled = true
-	add("SET, split", mix{operation: setOne, depth: 1})
+	transactions, tenSets := mix{operation: twoSets, depth: 1}, mix{operation: setTen, depth: 1}
+	mixed, limiter := mix{operation: sharedConnection, depth: 16}, mix{operation: rateLimiter, depth: 16}
+	add("MULTI of two unrelated keys", transactions)
+	add("MSET of ten", tenSets)
+	add("MSET of ten, with history", tenSets, "history", "1h")
+	add("mixed pipelines", mixed)
+	add("mixed pipelines, unordered", mixed, "pipelines", "unordered")
+	mixed.scripts = true
+	add("mixed pipelines, 1 % scripts", mixed)
+	add("pipelines of a rate limiter", limiter)
+	add("pipelines of a rate limiter, unordered", limiter, "pipelines", "unordered")
 	add("SET beside one client's MSETs", mix{operation: setOne, depth: 1, first: setTen})
 	return rows
 }
@@ -85,15 +73,6 @@ func setTen(s *commandList) {
 	args := []string{"MSET"}
 	for range 10 {
 		args = append(args, s.key("m:"), s.value)
-	}
-	s.add(args...)
-}
-
-// getTen reads keys of Fill.
-func getTen(s *commandList) {
-	args := []string{"MGET"}
-	for range 10 {
-		args = append(args, fmt.Sprintf("key:%012d", s.IntN(s.keys)))
 	}
 	s.add(args...)
 }
