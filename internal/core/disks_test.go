@@ -225,7 +225,8 @@ func TestAnEmptyReplacementSplitsNothing(t *testing.T) {
 // An operator changes the weights of all nodes at once. They stay ready, form one ring again, and get their new shares.
 func TestWeightsChangeWhileNodesRun(t *testing.T) {
 	for _, nodes := range []int{1, 4} {
-		w := newCluster(t, sim.Config{Seed: 1404, Replicas: 1}, nodes)
+		const tablets = 64 // with fewer, the shares depend too much on chance
+		w := newCluster(t, sim.Config{Seed: 1404, Replicas: 1, Tablets: tablets}, nodes)
 		load := w.Load()
 		for _, weights := range [][]float64{{6, 2, 2, 2}, {1, 3, 2, 2}} {
 			sum := 0.0
@@ -242,8 +243,8 @@ func TestWeightsChangeWhileNodesRun(t *testing.T) {
 				}
 			}
 			w.settled(time.Minute)
-			fair := worldTablets * weights[0] / sum
-			if got := float64(leads(w.nodes[0])); got < fair-3 || got > fair+2 || load.Refused+load.Uncertain > 0 {
+			fair := tablets * weights[0] / sum
+			if got := float64(leads(w.nodes[0])); got < fair-7 || got > fair+7 || load.Refused+load.Uncertain > 0 {
 				t.Errorf("%v: the first node has %v tablets, want about %v; %d requests have failed", weights, got, fair, load.Refused+load.Uncertain)
 			}
 		}

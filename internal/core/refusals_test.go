@@ -70,6 +70,7 @@ func TestARefusalNamesItsCause(t *testing.T) {
 	})
 	t.Run("a full queue", func(t *testing.T) {
 		w, leader, followers := oneTablet(t, 3)
+		w.run(time.Second - w.Now()%time.Second) // the test ends before the world next checks the length of the logs
 		for _, n := range followers {
 			n.HoldSyncs()
 		}
