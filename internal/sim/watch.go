@@ -34,6 +34,7 @@ type groupHistory struct {
 	number      uint32
 	leaders     map[uint64]ident.NodeID // by term
 	top         uint64                  // the highest of these terms
+	restarted   uint64                  // the epoch of the latest restart of a tablet, which may use its lost terms again
 	descriptors []uint64                // hashes, by epoch
 	entries     map[uint64]entryMark    // by index; a restarted tablet skips many
 }
@@ -192,6 +193,7 @@ func (j *watch) look(p *Process) {
 
 func (j *watch) leads(p *Process, i int, term uint64) {
 	c := &j.groups[i]
+	c.noticeRestart(p)
 	first, ok := c.leaders[term]
 	if !ok {
 		c.leaders[term] = p.m.dir.id
@@ -204,6 +206,20 @@ func (j *watch) leads(p *Process, i int, term uint64) {
 	}
 	if first != p.m.dir.id {
 		j.w.violateOf(i, "two leaders of %s in term %d: %s and %s", j.name(i), term, first.Short(), p.m.Name())
+	}
+}
+
+// noticeRestart forgets the leaders of a tablet if the replica of p has been restarted without them.
+func (c *groupHistory) noticeRestart(p *Process) {
+	reg := p.core.Membership().Registry()
+	if reg == nil {
+		return
+	}
+	for _, r := range reg.Restarts() {
+		if r.Tablet == c.number && r.Epoch > c.restarted && p.core.Replica(c.number).Descriptor().Epoch >= r.Epoch {
+			c.restarted, c.top = r.Epoch, 0
+			clear(c.leaders)
+		}
 	}
 }
 
