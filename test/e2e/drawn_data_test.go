@@ -138,8 +138,11 @@ func (c *drawnCopy) write(ctx context.Context, round uint64) {
 
 // send sends commands to the source. It may refuse them, because they are generated or it is full.
 func (c *drawnCopy) send(ctx context.Context, commands [][]any) {
-	p := c.source.Pipeline()
-	for _, command := range append(commands, []any{"SELECT", 0}) {
+	// In RESP3, go-redis gives up at a reply of INCREX that exceeds a float64.
+	db := redis.NewClient(&redis.Options{Addr: c.from.Addr, Protocol: 2, ReadTimeout: 20 * time.Second, WriteTimeout: 20 * time.Second})
+	defer db.Close()
+	p := db.Pipeline()
+	for _, command := range commands {
 		p.Do(ctx, command...)
 	}
 	if _, err := p.Exec(ctx); !errors.As(err, new(redis.Error)) {
