@@ -14,9 +14,14 @@ if [ -n "$unformatted" ]; then
   echo "$unformatted" >&2
   exit 1
 fi
+# In one workspace, the analyzers read the product once, instead of again for each module that imports it.
+export GOWORK=$bin/lint.work
+rm -f "$GOWORK" && go work init . examples lab test
+echo "lint: go vet and staticcheck"
+go vet -tags soak work && "$bin/staticcheck" -tags soak work || exit 1
+unset GOWORK
+(cd tools && go vet ./... && "$bin/staticcheck" ./...)
 for module in . examples lab test tools; do
-  echo "lint: go vet and staticcheck in $module"
-  (cd "$module" && go vet -tags soak ./... && "$bin/staticcheck" -tags soak ./...)
   echo "lint: types for macOS in $module"
   (cd "$module" && GOOS=darwin GOARCH=arm64 CGO_ENABLED=0 GOFLAGS="${GOFLAGS:-} -tags=soak" "$bin/typecheck")
 done
