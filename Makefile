@@ -173,16 +173,20 @@ CONCURRENT := ./cmd/quord ./internal/node/... ./internal/front/... ./internal/cl
 # These packages of the module test start no nodes.
 CALM_TESTS := aging corpus day mutants peers portable search
 
-# `make test` has the short form of internal/sim, and `make release-check` the full one.
+# `make test` has the short form of internal/core and internal/sim, and `make release-check` the full one.
+# This prints the tests of the core that have no short form.
+NOT_SHORT = awk -F '[ (]' '/^func / {name = $$2} /short.Skip/ {print name}' internal/core/*_test.go | paste -sd '|'
+
 .PHONY: unit fixed-worlds
 unit: ## unit tests of the packages without goroutines; fuzz targets run their corpora
-	$(GOTEST) -timeout 30m $$(go list ./... | grep -vxF "$$(go list $(CONCURRENT) ./internal/sim)")
+	$(GOTEST) -timeout 30m $$(go list ./... | grep -vxF "$$(go list $(CONCURRENT) ./internal/core ./internal/sim)")
+	$(GOTEST) -timeout 30m ./internal/core -run "^($$($(NOT_SHORT)))$$"
 	$(GOTEST) -timeout 30m ./internal/sim -run '^TestWorlds$$' -seed 101 -seeds 5 # one world of each kind
 	cd tools && $(GOTEST) ./...
 	cd test && $(GOTEST) -count 1 $(addprefix ./,$(CALM_TESTS))
 
-fixed-worlds: ## all tests of the simulator at full size, with their fixed seeds
-	$(GOTEST) -timeout $(SOAK_TIMEOUT) ./internal/sim
+fixed-worlds: ## all tests of the core and the simulator at full size, with their fixed seeds
+	$(GOTEST) -timeout $(SOAK_TIMEOUT) ./internal/core ./internal/sim
 
 CALM := ./internal/storage/store/...
 LIVE := $(filter-out $(CALM),$(CONCURRENT))
