@@ -146,7 +146,7 @@ func TestJobQueuesOnManyTablets(t *testing.T) {
 				q.finish(t)
 				c.Stop()
 			}
-			t.Attr("row", fmt.Sprintf("| %s | %.1f | %.1f | %.1f |", p.name, cost[1], spread, cost[16]))
+			t.Logf("log entries for a job: %.1f on one tablet, %.1f spread over 16, and %.1f in families", cost[1], spread, cost[16])
 			if cost[16] > 1.2*cost[1] {
 				t.Errorf("a job takes %.1f log entries on 16 tablets, and %.1f on one: want at most 1.2 times as many", cost[16], cost[1])
 			}

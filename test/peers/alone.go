@@ -32,7 +32,6 @@ var soloGroups = []soloGroup{
 	{"claims", "paper.md", labTable("claims").bind},
 	{"cold", "benchmarks.md", cold.Bind},
 	{"day", "benchmarks.md", day.Bind},
-	{"families", "", families.bind},
 	{"idle", "", idle.Bind},
 	{"large", "benchmarks.md", breadth.BindLarge},
 	{"latency", "performance.md", bindLatency},

@@ -5,9 +5,14 @@ import (
 	"embed"
 	"encoding/json"
 	"flag"
+	"fmt"
 	"io"
+	"os"
+	"os/exec"
 	"strings"
 	"text/template"
+
+	"github.com/quorddb/quord/test/cluster"
 )
 
 //go:embed lab_tables
@@ -32,4 +37,19 @@ func (name labTable) bind(*flag.FlagSet) func(context.Context, io.Writer) error 
 		}
 		return t.Execute(out, nil)
 	}
+}
+
+// runGo runs the go command in the repository's root, and returns its output.
+func runGo(ctx context.Context, args ...string) ([]byte, error) {
+	root, err := cluster.Root()
+	if err != nil {
+		return nil, err
+	}
+	cmd := exec.CommandContext(ctx, "go", args...)
+	cmd.Dir, cmd.Stderr = root, os.Stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w\n%s", cmd, err, out)
+	}
+	return out, nil
 }

@@ -10,18 +10,6 @@ import (
 	"github.com/quorddb/quord/internal/sim"
 )
 
-func TestRowsOfACountingTest(t *testing.T) {
-	var out strings.Builder
-	c := countingTest{head: "head"}
-	err := c.write(&out, "=== ATTR  TestX/b row | b | 2 |\n    x_test.go:1: no row here\n=== ATTR  TestX/a row | a | 1 |\nPASS\n")
-	if want := "head\n| a | 1 |\n| b | 2 |\n"; err != nil || out.String() != want {
-		t.Errorf("got %q and %v, want %q", &out, err, want)
-	}
-	if c.write(&out, "--- SKIP: TestX\n") == nil {
-		t.Error("a skipped test has given a table")
-	}
-}
-
 // origin matches the commit and the processor above a table.
 var origin = regexp.MustCompile(`[Cc]ommit [0-9a-f]{8,}[^,]*, \d+ cores of `)
 
