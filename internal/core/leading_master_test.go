@@ -228,7 +228,7 @@ func TestViewsThatDifferDoNotSwingTheLeadership(t *testing.T) {
 		master.Ask("INCR", "n")
 		s.run(100 * time.Millisecond)
 	}
-	if changes := master.Core().Replica(0).Term() - term; changes > 15 { // the slow syncs cause some elections; a swing would cause one a second
+	if changes := master.Core().Replica(0).Term() - term; changes > 3 {
 		t.Errorf("%d terms have passed in 50 s\n%s", changes, s.Recent(40))
 	}
 }

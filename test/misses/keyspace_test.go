@@ -18,7 +18,7 @@ import (
 	"github.com/quorddb/quord/test/cluster"
 )
 
-var overflows = flag.Int("overflows", 30, "how often Django's cache is written over")
+var overflows = flag.Int("overflows", 100, "how often Django's cache is written over")
 
 // programs has those of the test, and the npm packages.
 const programs = "../e2e/programs"
