@@ -4,8 +4,11 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
+	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,54 +19,95 @@ import (
 var ErrOverlaid = errors.New("a copy was put over the data directory while the node was running: " +
 	"to restore that copy, remove the directory, and put the copy back again")
 
-const stampFile = "STAMP"
+const (
+	stampFile = "STAMP"
+	// stampLengths is the number of renewals after which the length of the file repeats. All but its text is a hole.
+	stampLengths = 1 << 20
+	// stampLife is the time after which the stamp of an idle store is renewed. A copy may have read the stamp later than the other files.
+	stampLife = time.Minute
+)
 
-// stamp is a short file that gets a new text when other files have changed. So a copy that differs from the directory brings an
-// earlier text, also with programs that skip unchanged files, or overwrite files in place.
+// stamp is a file that gets a new text and a new length when other files have changed. So a copy that differs from the directory brings
+// an earlier text, also with programs that overwrite files in place, or skip those with the same time or length.
+//
+// The copy of an earlier release has no stamp. But the first checkpoint after Open replaces Pebble's marker, and such a copy brings the
+// old one back. Until then the store writes to no file of that copy.
 type stamp struct {
 	// appends counts the writes to Pebble's files.
 	appends atomic.Uint64
 
-	mu sync.Mutex
-	// text is nil if the content of the file is unknown. It was written after so many changes. Both are guarded by mu.
-	text    []byte
-	changes uint64
+	mu sync.Mutex // guards all below
+	// text is nil if the content of the file is unknown. It was written at this time, after so many changes.
+	text     []byte
+	at       time.Time
+	changes  uint64
+	renewals int64
+	// marker is the result of oldestMarker when the directory had the time listed.
+	marker int
+	listed time.Time
 }
 
-// replaced reports whether the file has lost its text. If in doubt, it returns false.
-func (m *stamp) replaced(dir string) bool {
+// oldestMarker returns the lowest number of a marker of Pebble's manifest in dir, or 0. There are two while one replaces the other.
+func oldestMarker(dir string) (oldest int) {
+	entries, _ := os.ReadDir(dir) // an error leaves some out
+	for _, e := range entries {
+		if rest, ok := strings.CutPrefix(e.Name(), markerPrefix+"manifest."); ok {
+			digits, _, _ := strings.Cut(rest, ".")
+			if n, err := strconv.Atoi(digits); err == nil && (oldest == 0 || n < oldest) {
+				oldest = n
+			}
+		}
+	}
+	return oldest
+}
+
+// overlaid reports whether the file has lost its text, or an earlier marker is back. If in doubt, it returns false.
+func (m *stamp) overlaid(dir string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if info, err := os.Stat(dir); err == nil && !info.ModTime().Equal(m.listed) {
+		oldest := oldestMarker(dir)
+		if oldest > 0 && oldest < m.marker {
+			return true
+		}
+		m.marker, m.listed = max(m.marker, oldest), info.ModTime()
+	}
 	if m.text == nil {
 		return false
 	}
-	found, err := os.ReadFile(filepath.Join(dir, stampFile))
-	return errors.Is(err, os.ErrNotExist) || err == nil && !bytes.HasPrefix(found, m.text)
+	f, err := os.Open(filepath.Join(dir, stampFile))
+	if err != nil {
+		return errors.Is(err, os.ErrNotExist)
+	}
+	defer f.Close() // read only
+	found, err := io.ReadAll(io.LimitReader(f, int64(len(m.text))))
+	return err == nil && !bytes.Equal(found, m.text)
 }
 
 // checkStamp makes the store fail if a copy was put over its directory.
 func (s *Store) checkStamp() {
-	if s.Err() == nil && s.stamp.replaced(s.cfg.Dir) {
-		_ = s.fail("read "+stampFile, ErrOverlaid) // Err has it
+	if s.Err() == nil && s.dirIdentity.file != nil && s.stamp.overlaid(s.cfg.Dir) {
+		_ = s.fail("check the directory", ErrOverlaid) // Err has it
 	}
 }
 
-// renew replaces the text if there are further changes. After an error, the next call tries again.
+// renew replaces the text if that is due. After an error, the next call tries again.
 func (m *stamp) renew(dir string, records uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	changes := records + m.appends.Load()
-	if m.text != nil && changes == m.changes {
+	if m.text != nil && changes == m.changes && time.Since(m.at) < stampLife {
 		return
 	}
-	m.text, m.changes = nil, changes
-	// A file that is truncated or replaced would make some file systems write it to the disk at once.
+	m.text, m.at, m.changes, m.renewals = nil, time.Now(), changes, m.renewals+1
+	// A file that is emptied or replaced would make some file systems write it to the disk at once.
 	f, err := os.OpenFile(filepath.Join(dir, stampFile), os.O_WRONLY|os.O_CREATE, 0o600)
 	if err != nil {
 		return
 	}
-	text := fmt.Appendf(nil, "%020d\n", time.Now().UnixNano())
-	if _, err := f.Write(text); errors.Join(err, f.Close()) == nil {
+	text := fmt.Appendf(nil, "%020d\n", m.at.UnixNano())
+	_, err = f.Write(text)
+	if errors.Join(err, f.Truncate(int64(len(text))+m.renewals%stampLengths), f.Close()) == nil {
 		m.text = text
 	}
 }

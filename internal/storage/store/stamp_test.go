@@ -4,11 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/quorddb/quord/internal/base/seed"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -140,6 +142,62 @@ func TestACopyOverAnOpenStore(t *testing.T) {
 				t.Errorf("in place: %t, change: %s: %v", inPlace, change, err)
 			}
 		}
+	}
+}
+
+// rsync --size-only would replace the manifest, to which Pebble appends.
+func TestACopyOfOnlyTheFilesWithAnotherLength(t *testing.T) {
+	c, cfg := openCounter(t)
+	if err := c.CheckDir(); err != nil {
+		t.Fatal(err)
+	}
+	a := archive(t, cfg.Dir)
+	if err := errors.Join(c.Checkpoint(), c.CheckDir()); err != nil {
+		t.Fatal(err)
+	}
+	now := archive(t, cfg.Dir)
+	maps.DeleteFunc(a, func(name, text string) bool { return len(now[name]) == len(text) })
+	a.unpack(t, cfg.Dir, false)
+	if err := c.CheckDir(); !errors.Is(err, store.ErrOverlaid) {
+		t.Errorf("got %v", err)
+	}
+}
+
+// Such a copy has no stamp. Before the store can notice it, it does no harm.
+func TestACopyOfAnEarlierReleaseOverAnOpenStore(t *testing.T) {
+	for _, noticed := range []bool{false, true} {
+		c, cfg := openCounter(t)
+		a := archive(t, cfg.Dir)
+		c.count(t, 3)
+		reopen := func() {
+			err := c.Close()
+			if err == nil {
+				c.Store, err = store.Open(cfg)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		reopen()
+		c.count(t, 1)
+		if !noticed {
+			a.unpack(t, cfg.Dir, true)
+		}
+		if err := errors.Join(c.CheckDir(), c.Checkpoint(), c.CheckDir()); err != nil {
+			t.Fatal(err)
+		}
+		if noticed {
+			time.Sleep(20 * time.Millisecond) // the clock of file systems is coarse
+			a.unpack(t, cfg.Dir, true)
+			if err := c.Close(); !errors.Is(err, store.ErrOverlaid) {
+				t.Errorf("got %v", err)
+			}
+			continue
+		}
+		if reopen(); moment(t, c.Store) != c.n {
+			t.Errorf("the store has lost Write %d", c.n)
+		}
+		c.Close()
 	}
 }
 
