@@ -7,11 +7,15 @@ package store
 // leastCacheShare is the part of the memory that the cache of values may always use.
 const leastCacheShare = 16
 
+// cacheRoom returns the memory that the filter of keys leaves to them.
+func (s *Store) cacheRoom() int64 { return s.cfg.ValueCacheBytes - s.keys.bytes.Load() }
+
 // balance makes the residents and the cache of values fit into their memory. inherited is the size of the pairs that the cache has just lost
 // because they became resident. It returns the memory that the residents may have. The caller holds checkpointer.running.
 func (s *Store) balance(inherited int64) (room int64) {
-	r, all := s.residents.Table, s.cfg.ValueCacheBytes-s.keys.bytes
+	r, all := s.residents.Table, s.cacheRoom()
 	if r.Bytes() == 0 {
+		s.valueCache.setLimit(all)
 		return all
 	}
 	cache, pushedOut := s.valueCache.metrics(), s.valueCache.takePushedOut()

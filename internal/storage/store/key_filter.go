@@ -15,10 +15,12 @@ import (
 // Invariant: while there is a filter, it has every key of the state in Pebble. Only checkpoints and ingestions add such keys. They add them to the
 // filter before they commit, or drop it. A store that is empty at its start begins with an empty filter. Any other begins without one, and a
 // filter that is full is dropped. Reclaim builds a new one from Pebble's keys, once the lookups of absent keys have cost as much.
+// That one is larger if the last one was full, as far as the memory allows.
 
 // storedKeys knows keys that Pebble does not have.
 type storedKeys struct {
-	bytes  int64                     // of a filter; 0 means that there is never one
+	bytes  atomic.Int64              // of the present or the next filter; 0 means that there is never one
+	most   int64                     // the bound of bytes
 	filter atomic.Pointer[keyFilter] // nil if there is none
 	// next is the filter that is being built, or nil. Guarded by checkpointer.running.
 	next *keyFilter
@@ -27,25 +29,32 @@ type storedKeys struct {
 }
 
 const (
-	// The filter takes one filterShare of Config.ValueCacheBytes, and at most maxFilterBytes. It is full with bitsPerKey, and then
-	// lets about one of 80 absent keys pass.
-	filterShare    = 16
-	maxFilterBytes = 8 << 20
-	bitsPerKey     = 12
+	// The filter takes at most one filterShare of Config.ValueCacheBytes. It begins with at most firstFilterBytes, and grows by
+	// filterGrowth. It is full with bitsPerKey, and then lets about one of 80 absent keys pass.
+	filterShare      = 16
+	firstFilterBytes = 8 << 20
+	filterGrowth     = 4
+	bitsPerKey       = 12
 	// minMissed is the number of lookups that are worth a new filter, and bytesPerMiss the size of the tables that is worth one more.
 	minMissed    = 10_000
 	bytesPerMiss = 256
 )
 
-// filterBytes returns the size of the filter that goes with a cache of values.
-func filterBytes(cache int64) int64 { return min(max(cache, 0)/filterShare, maxFilterBytes) &^ 7 }
+// init sets the sizes that go with a cache of values.
+func (k *storedKeys) init(cache int64) {
+	k.most = max(cache, 0) / filterShare &^ 7
+	k.bytes.Store(min(k.most, firstFilterBytes))
+}
 
 // beginEmpty is called at the start if Pebble has no keys.
 func (k *storedKeys) beginEmpty() {
-	if k.bytes > 0 {
-		k.filter.Store(&keyFilter{size: k.bytes / 8})
+	if k.most > 0 {
+		k.filter.Store(&keyFilter{size: k.bytes.Load() / 8})
 	}
 }
+
+// outgrow makes the next filter larger than a full one.
+func (k *storedKeys) outgrow(full *keyFilter) { k.bytes.Store(min(filterGrowth*8*full.size, k.most)) }
 
 // lacks reports whether Pebble is known not to have the key with this hash.
 func (k *storedKeys) lacks(hash uint64) bool {
@@ -57,6 +66,7 @@ func (k *storedKeys) lacks(hash uint64) bool {
 func (k *storedKeys) add(hash uint64) {
 	if f := k.filter.Load(); f != nil && !f.add(hash) {
 		k.filter.Store(nil)
+		k.outgrow(f)
 	}
 	if k.next != nil {
 		k.next.add(hash) // the builder notices if it is full
@@ -66,7 +76,7 @@ func (k *storedKeys) add(hash uint64) {
 // renewFilter builds a new filter if that is worth its cost. The caller must have entered s.reads.
 func (s *Store) renewFilter(ctx context.Context) {
 	k := &s.keys
-	if missed := k.missed.Load(); k.bytes == 0 || missed < minMissed || missed < s.tableBytes()/bytesPerMiss {
+	if missed := k.missed.Load(); k.most == 0 || missed < minMissed || missed < s.tableBytes()/bytesPerMiss {
 		return
 	}
 	k.missed.Store(0)
@@ -79,7 +89,7 @@ func (s *Store) renewFilter(ctx context.Context) {
 func (s *Store) beginFilter() (*keyFilter, *pebble.Iterator) {
 	s.checkpointer.running.Lock()
 	defer s.checkpointer.running.Unlock()
-	f := &keyFilter{size: s.keys.bytes / 8}
+	f := &keyFilter{size: s.keys.bytes.Load() / 8}
 	s.keys.next = f
 	it, _ := newIter(s.db, nil, nil) // the readers of the keys get the error
 	return f, it
@@ -91,6 +101,8 @@ func (s *Store) endFilter(complete bool) {
 	defer s.checkpointer.running.Unlock()
 	if complete {
 		s.keys.filter.Store(s.keys.next)
+	} else if !s.keys.next.hasRoom() {
+		s.keys.outgrow(s.keys.next)
 	}
 	s.keys.next = nil
 }
@@ -136,8 +148,10 @@ func (f *keyFilter) add(hash uint64) (room bool) {
 		word.Or(mask)
 		f.keys.Add(1)
 	}
-	return f.keys.Load() <= f.size*64/bitsPerKey
+	return f.hasRoom()
 }
+
+func (f *keyFilter) hasRoom() bool { return f.keys.Load() <= f.size*64/bitsPerKey }
 
 // fill adds the keys of an iterator, and closes it. It returns false if there are too many, if some cannot be read, or if ctx ends.
 func (f *keyFilter) fill(ctx context.Context, it *pebble.Iterator) (complete bool) {

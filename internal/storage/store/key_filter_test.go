@@ -133,3 +133,32 @@ func TestAFullFilterIsDropped(t *testing.T) {
 		s.must(s.Reclaim(t.Context(), 0))
 	}
 }
+
+// A full filter is followed by a larger one, also if it fills while it is built after a start. The caches give up that memory.
+func TestTheFilterGrowsWithTheKeys(t *testing.T) {
+	for _, restart := range []bool{false, true} {
+		s := newFiltered(t)
+		shrink := func() {
+			s.keys.bytes.Store(s.keys.most / filterGrowth)
+			s.keys.filter.Store(nil)
+		}
+		shrink()
+		s.keys.beginEmpty()
+		room := s.cacheRoom()
+		s.add(filteredKeys * 9 / 10)
+		if restart {
+			s.restart()
+			shrink()
+			s.miss(minMissed)
+			s.must(s.Reclaim(t.Context(), 0))
+		}
+		if n := s.miss(minMissed); n != minMissed {
+			t.Fatalf("only %d absent keys reach Pebble, though the filter is too small", n)
+		}
+		s.must(s.Reclaim(t.Context(), 0))
+		if n := s.miss(10_000); n > 300 || s.cacheRoom() >= room {
+			t.Errorf("%d of 10,000 absent keys reach Pebble, and the caches have %d of %d bytes", n, s.cacheRoom(), room)
+		}
+		s.mustHaveAll("in the larger filter")
+	}
+}

@@ -88,7 +88,7 @@ func (s *Store) Metrics() (Metrics, error) {
 func (s *Store) valueMetrics() ValueCacheMetrics {
 	m, r := s.valueCache.metrics(), s.residents.Table
 	if r.Bytes() > 0 {
-		m.Entries, m.Bytes, m.Hits, m.LimitBytes = m.Entries+int(r.Len()), m.Bytes+r.Bytes(), m.Hits+r.Hits(), s.cfg.ValueCacheBytes-s.keys.bytes
+		m.Entries, m.Bytes, m.Hits, m.LimitBytes = m.Entries+int(r.Len()), m.Bytes+r.Bytes(), m.Hits+r.Hits(), s.cacheRoom()
 	}
 	return m
 }

@@ -25,7 +25,7 @@ const (
 
 // warm makes short pairs of Pebble resident, if the replayed journal had many bytes and they may fit. It is for Open, while nobody else uses the store.
 func (s *Store) warm(replayed int64) {
-	room := min(warmedPerByte*replayed, (s.cfg.ValueCacheBytes-s.keys.bytes)*(leastCacheShare-1)/leastCacheShare)
+	room := min(warmedPerByte*replayed, s.cacheRoom()*(leastCacheShare-1)/leastCacheShare)
 	if replayed < min(minWarmedJournal, s.cfg.CheckpointBytes/2) {
 		return
 	}
