@@ -215,9 +215,16 @@ func TestAFirstTargetWithASlowDiskDoesNotLead(t *testing.T) {
 	s.keeps(70*time.Second, s.Leader(0))
 }
 
-// Only the master sees the node whose disk is faster, so it finds itself slow, and the first target finds it fit.
+// Only the master sees the node whose disk is faster, so it finds itself slow, and the first target finds it fit. The votes for the
+// next leader take longer than the time after which replicas campaign again.
 func TestViewsThatDifferDoNotSwingTheLeadership(t *testing.T) {
-	s, first := placed(t, sim.Config{Seed: 9657}, false)
+	for _, seed := range []uint64{9657, 9659, 9679, 9702} {
+		slowDownTheMaster(t, seed)
+	}
+}
+
+func slowDownTheMaster(t *testing.T, seed uint64) {
+	s, first := placed(t, sim.Config{Seed: seed}, false)
 	master, fast := s.nodes[0], s.nodes[3-slices.Index(s.nodes, first)]
 	s.awaitLeader(7*time.Second, master)
 	term := master.Core().Replica(0).Term()
@@ -229,7 +236,7 @@ func TestViewsThatDifferDoNotSwingTheLeadership(t *testing.T) {
 		s.run(100 * time.Millisecond)
 	}
 	if changes := master.Core().Replica(0).Term() - term; changes > 3 {
-		t.Errorf("%d terms have passed in 50 s\n%s", changes, s.Recent(40))
+		t.Errorf("seed %d: %d terms have passed in 50 s\n%s", seed, changes, s.Recent(40))
 	}
 }
 

@@ -23,17 +23,22 @@ type election struct {
 	heartbeatAt time.Duration // when a leader sends its next heartbeat
 	// votedUntil is until when the first append of the candidate that got this replica's vote may be under way.
 	votedUntil time.Duration
+	// voteLate is set if a campaign fell due while this replica's vote for another one waited for the disk.
+	voteLate bool
 	// yieldUntil is until when this replica lets the candidate yieldTo, which has a better rank, campaign alone.
 	yieldUntil time.Duration
 	yieldTo    uint64
 	// handedTerm is the latest term for which a leader has asked this replica to succeed it.
 	handedTerm uint64
+	// handedUntil is until when it then waits for votes, which may take two slow syncs. Another campaign would make them worthless.
+	handedUntil time.Duration
 }
 
 func (e *election) start(now time.Duration) { e.started = now }
 
 func (e *election) heardLeader(now time.Duration) {
 	e.lastHeard, e.everHeard, e.campaignAt, e.campaigns = now, true, 0, 0
+	e.voteLate, e.handedUntil = false, 0
 }
 
 // maxDoublings bounds the exponential backoff between campaigns: at most 16 leases, and as much again as jitter.
@@ -161,8 +166,14 @@ func (g *Group) Tick(now time.Duration, rank int, live func(ident.NodeID) bool) 
 	if now < e.campaignAt {
 		return e.campaignAt
 	}
-	if refusesToLead(g) {
+	// The candidate gets a vote only after its sync, and then needs time to win. A replica with a slow disk would otherwise depose it.
+	voting := g.work.held && g.log.hard.Vote != 0 && g.log.hard.Vote != g.replica
+	if e.voteLate = e.voteLate || voting; voting || refusesToLead(g) {
 		return now + t.Stagger
+	}
+	if e.voteLate {
+		e.voteLate, e.campaignAt = false, now+e.timeout(g)
+		return e.campaignAt
 	}
 	e.campaignAt = 0
 	if err := g.raft.Campaign(); err == nil {
@@ -176,7 +187,7 @@ func (g *Group) Tick(now time.Duration, rank int, live func(ident.NodeID) bool) 
 
 // schedule sets the time of the next campaign. It is not before the end of any lease that may depend on this replica.
 func (e *election) schedule(g *Group, now time.Duration, rank int) {
-	at := max(now, e.started+g.cfg.Timing.Lease, e.votedUntil)
+	at := max(now, e.started+g.cfg.Timing.Lease, e.votedUntil, e.handedUntil)
 	if e.everHeard {
 		at = max(at, e.lastHeard+g.cfg.Timing.Lease)
 	}
