@@ -7,7 +7,7 @@ package store
 // leastCacheShare is the part of the memory that the cache of values may always use.
 const leastCacheShare = 16
 
-// cacheRoom returns the memory that the filter of keys leaves to them.
+// cacheRoom returns the memory that the filter of keys leaves to the residents and the cache of values.
 func (s *Store) cacheRoom() int64 { return s.cfg.ValueCacheBytes - s.keys.bytes.Load() }
 
 // balance makes the residents and the cache of values fit into their memory. inherited is the size of the pairs that the cache has just lost

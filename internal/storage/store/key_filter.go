@@ -15,7 +15,7 @@ import (
 // Invariant: while there is a filter, it has every key of the state in Pebble. Only checkpoints and ingestions add such keys. They add them to the
 // filter before they commit, or drop it. A store that is empty at its start begins with an empty filter. Any other begins without one, and a
 // filter that is full is dropped. Reclaim builds a new one from Pebble's keys, once the lookups of absent keys have cost as much.
-// That one is larger if the last one was full, as far as the memory allows.
+// If these keys do not fit, it builds a larger one, as far as the memory allows.
 
 // storedKeys knows keys that Pebble does not have.
 type storedKeys struct {
@@ -53,9 +53,6 @@ func (k *storedKeys) beginEmpty() {
 	}
 }
 
-// outgrow makes the next filter larger than a full one.
-func (k *storedKeys) outgrow(full *keyFilter) { k.bytes.Store(min(filterGrowth*8*full.size, k.most)) }
-
 // lacks reports whether Pebble is known not to have the key with this hash.
 func (k *storedKeys) lacks(hash uint64) bool {
 	f := k.filter.Load()
@@ -66,7 +63,6 @@ func (k *storedKeys) lacks(hash uint64) bool {
 func (k *storedKeys) add(hash uint64) {
 	if f := k.filter.Load(); f != nil && !f.add(hash) {
 		k.filter.Store(nil)
-		k.outgrow(f)
 	}
 	if k.next != nil {
 		k.next.add(hash) // the builder notices if it is full
@@ -80,8 +76,14 @@ func (s *Store) renewFilter(ctx context.Context) {
 		return
 	}
 	k.missed.Store(0)
-	f, it := s.beginFilter()
-	s.endFilter(f.fill(ctx, it))
+	for {
+		f, it := s.beginFilter()
+		s.endFilter(f.fill(ctx, it))
+		if k.filter.Load() == f || f.hasRoom() || k.bytes.Load() == k.most {
+			return
+		}
+		k.bytes.Store(min(filterGrowth*k.bytes.Load(), k.most))
+	}
 }
 
 // beginFilter returns an empty filter that gets the keys of all later checkpoints, and an iterator over those of all earlier ones. The
@@ -101,8 +103,6 @@ func (s *Store) endFilter(complete bool) {
 	defer s.checkpointer.running.Unlock()
 	if complete {
 		s.keys.filter.Store(s.keys.next)
-	} else if !s.keys.next.hasRoom() {
-		s.keys.outgrow(s.keys.next)
 	}
 	s.keys.next = nil
 }

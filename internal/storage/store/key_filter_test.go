@@ -134,31 +134,37 @@ func TestAFullFilterIsDropped(t *testing.T) {
 	}
 }
 
-// A full filter is followed by a larger one, also if it fills while it is built after a start. The caches give up that memory.
+// Keys that are gone fill a filter too, but only those that Pebble has make it grow. The caches give up that memory.
 func TestTheFilterGrowsWithTheKeys(t *testing.T) {
-	for _, restart := range []bool{false, true} {
+	for _, gone := range []bool{false, true} {
 		s := newFiltered(t)
-		shrink := func() {
-			s.keys.bytes.Store(s.keys.most / filterGrowth)
-			s.keys.filter.Store(nil)
-		}
-		shrink()
+		s.keys.bytes.Store(s.keys.most / filterGrowth / filterGrowth)
 		s.keys.beginEmpty()
 		room := s.cacheRoom()
 		s.add(filteredKeys * 9 / 10)
-		if restart {
-			s.restart()
-			shrink()
-			s.miss(minMissed)
-			s.must(s.Reclaim(t.Context(), 0))
+		if gone {
+			_, err := s.Apply(&kv.Write{State: []kv.Op{{Kind: kv.DeleteRange, Key: []byte("key"), Value: []byte("kez")}}}, false)
+			s.must(errors.Join(err, s.Checkpoint()))
+			s.stored = 0
 		}
 		if n := s.miss(minMissed); n != minMissed {
 			t.Fatalf("only %d absent keys reach Pebble, though the filter is too small", n)
 		}
 		s.must(s.Reclaim(t.Context(), 0))
-		if n := s.miss(10_000); n > 300 || s.cacheRoom() >= room {
-			t.Errorf("%d of 10,000 absent keys reach Pebble, and the caches have %d of %d bytes", n, s.cacheRoom(), room)
+		if n := s.miss(10_000); n > 300 || (s.cacheRoom() == room) != gone {
+			t.Errorf("gone: %t: %d of 10,000 absent keys reach Pebble, and the caches have %d of %d bytes", gone, n, s.cacheRoom(), room)
 		}
 		s.mustHaveAll("in the larger filter")
+	}
+}
+
+// An ingestion drops the filter that is being built.
+func TestAFilterIsDroppedWhileItIsBuilt(t *testing.T) {
+	s := newFiltered(t)
+	s.add(2 * filteredKeys)
+	f, it := s.beginFilter()
+	s.keys.next = nil
+	if s.endFilter(f.fill(t.Context(), it)); s.keys.filter.Load() != nil {
+		t.Error("a full filter is in service")
 	}
 }
