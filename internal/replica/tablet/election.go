@@ -23,14 +23,15 @@ type election struct {
 	heartbeatAt time.Duration // when a leader sends its next heartbeat
 	// votedUntil is until when the first append of the candidate that got this replica's vote may be under way.
 	votedUntil time.Duration
-	// voteLate is set if a campaign fell due while this replica's vote for another one waited for the disk.
+	// voteLate is set if a campaign fell due while this replica's vote for another replica waited for the disk.
 	voteLate bool
 	// yieldUntil is until when this replica lets the candidate yieldTo, which has a better rank, campaign alone.
 	yieldUntil time.Duration
 	yieldTo    uint64
 	// handedTerm is the latest term for which a leader has asked this replica to succeed it.
 	handedTerm uint64
-	// handedUntil is until when it then waits for votes, which may take two slow syncs. Another campaign would make them worthless.
+	// handedUntil is until when a replica that was asked to take over waits for votes. They may take two slow syncs, and another campaign
+	// would make them worthless.
 	handedUntil time.Duration
 }
 
@@ -38,7 +39,7 @@ func (e *election) start(now time.Duration) { e.started = now }
 
 func (e *election) heardLeader(now time.Duration) {
 	e.lastHeard, e.everHeard, e.campaignAt, e.campaigns = now, true, 0, 0
-	e.voteLate, e.handedUntil = false, 0
+	e.voteLate = false
 }
 
 // maxDoublings bounds the exponential backoff between campaigns: at most 16 leases, and as much again as jitter.
@@ -290,7 +291,7 @@ func (g *Group) updateLeadership(now time.Duration, rd *raft.Ready) {
 		g.compare, g.earlier = comparison{}, earlierCommit{g.log.hard.Commit, g.log.hard.Commit, now}
 		g.clock.lead(g.head.state.Time, now)
 		g.applier.Expiries().Forget()
-		g.elect.campaignAt, g.elect.campaigns = 0, 0
+		g.elect.campaignAt, g.elect.campaigns, g.elect.handedUntil = 0, 0, 0
 		g.elect.heartbeatAt = now + g.cfg.Timing.Heartbeat
 	case !leading && g.leading:
 		g.leading, g.retention.rounds = false, nil
