@@ -7,8 +7,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,7 +19,7 @@ var ErrOverlaid = errors.New("a copy was put over the data directory while the n
 
 const (
 	stampFile = "STAMP"
-	// stampLengths is the number of renewals after which the length of the file repeats. All but its text is a hole.
+	// stampLengths is the number of renewals after which the length of the file repeats. The file is sparse.
 	stampLengths = 1 << 20
 	// stampLife is the time after which the stamp of an idle store is renewed. A copy may have read the stamp later than the other files.
 	stampLife = time.Minute
@@ -29,9 +27,6 @@ const (
 
 // stamp is a file that gets a new text and a new length when other files have changed. So a copy that differs from the directory brings
 // an earlier text, also with programs that overwrite files in place, or skip those with the same time or length.
-//
-// The copy of an earlier release has no stamp. But the first checkpoint after Open replaces Pebble's marker, and such a copy brings the
-// old one back. Until then the store writes to no file of that copy.
 type stamp struct {
 	// appends counts the writes to Pebble's files.
 	appends atomic.Uint64
@@ -42,36 +37,12 @@ type stamp struct {
 	at       time.Time
 	changes  uint64
 	renewals int64
-	// marker is the result of oldestMarker when the directory had the time listed.
-	marker int
-	listed time.Time
 }
 
-// oldestMarker returns the lowest number of a marker of Pebble's manifest in dir, or 0. There are two while one replaces the other.
-func oldestMarker(dir string) (oldest int) {
-	entries, _ := os.ReadDir(dir) // an error leaves some out
-	for _, e := range entries {
-		if rest, ok := strings.CutPrefix(e.Name(), markerPrefix+"manifest."); ok {
-			digits, _, _ := strings.Cut(rest, ".")
-			if n, err := strconv.Atoi(digits); err == nil && (oldest == 0 || n < oldest) {
-				oldest = n
-			}
-		}
-	}
-	return oldest
-}
-
-// overlaid reports whether the file has lost its text, or an earlier marker is back. If in doubt, it returns false.
-func (m *stamp) overlaid(dir string) bool {
+// replaced reports whether the file has lost its text. If in doubt, it returns false.
+func (m *stamp) replaced(dir string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if info, err := os.Stat(dir); err == nil && !info.ModTime().Equal(m.listed) {
-		oldest := oldestMarker(dir)
-		if oldest > 0 && oldest < m.marker {
-			return true
-		}
-		m.marker, m.listed = max(m.marker, oldest), info.ModTime()
-	}
 	if m.text == nil {
 		return false
 	}
@@ -86,7 +57,7 @@ func (m *stamp) overlaid(dir string) bool {
 
 // checkStamp makes the store fail if a copy was put over its directory.
 func (s *Store) checkStamp() {
-	if s.Err() == nil && s.dirIdentity.file != nil && s.stamp.overlaid(s.cfg.Dir) {
+	if s.Err() == nil && s.dirIdentity.file != nil && (s.stamp.replaced(s.cfg.Dir) || s.manifests.foreign(s.cfg.Dir)) {
 		_ = s.fail("check the directory", ErrOverlaid) // Err has it
 	}
 }

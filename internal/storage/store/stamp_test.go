@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -104,6 +106,18 @@ func openCounter(t *testing.T) (*counter, store.Config) {
 	return c, cfg
 }
 
+func (c *counter) reopen(t *testing.T, cfg store.Config) {
+	if err := c.Close(); err != nil {
+		t.Fatal(err)
+	}
+	s, err := store.Open(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { s.Close() })
+	c.Store = s
+}
+
 func TestACopyOverAnOpenStore(t *testing.T) {
 	for _, inPlace := range []bool{false, true} {
 		for _, change := range []string{"none", "a Write", "a checkpoint", "no stamp"} {
@@ -163,41 +177,81 @@ func TestACopyOfOnlyTheFilesWithAnotherLength(t *testing.T) {
 	}
 }
 
-// Such a copy has no stamp. Before the store can notice it, it does no harm.
+// Such a copy has no stamp. It may arrive before the first check.
 func TestACopyOfAnEarlierReleaseOverAnOpenStore(t *testing.T) {
-	for _, noticed := range []bool{false, true} {
-		c, cfg := openCounter(t)
-		a := archive(t, cfg.Dir)
-		c.count(t, 3)
-		reopen := func() {
-			err := c.Close()
-			if err == nil {
-				c.Store, err = store.Open(cfg)
+	c, cfg := openCounter(t)
+	a := archive(t, cfg.Dir)
+	c.count(t, 3)
+	c.reopen(t, cfg)
+	a.unpack(t, cfg.Dir, true)
+	if err := c.CheckDir(); !errors.Is(err, store.ErrOverlaid) {
+		t.Errorf("got %v", err)
+	}
+}
+
+// A new node is started, and the backup of an earlier release is put over it. Without restarts, both have the same names.
+func TestACopyOfAnotherStoreOverAnOpenStore(t *testing.T) {
+	for _, restarts := range []int{0, 3} {
+		for _, checkpointAfter := range []bool{false, true} {
+			other, cfg := openCounter(t)
+			for i := 0; ; i++ {
+				other.count(t, 7)
+				if err := other.Checkpoint(); err != nil {
+					t.Fatal(err)
+				}
+				if i == restarts {
+					break
+				}
+				other.reopen(t, cfg)
 			}
-			if err != nil {
+			a := archive(t, cfg.Dir)
+			c, cfg := openCounter(t)
+			if err := errors.Join(c.Checkpoint(), c.CheckDir()); err != nil {
 				t.Fatal(err)
 			}
-		}
-		reopen()
-		c.count(t, 1)
-		if !noticed {
-			a.unpack(t, cfg.Dir, true)
-		}
-		if err := errors.Join(c.CheckDir(), c.Checkpoint(), c.CheckDir()); err != nil {
-			t.Fatal(err)
-		}
-		if noticed {
 			time.Sleep(20 * time.Millisecond) // the clock of file systems is coarse
-			a.unpack(t, cfg.Dir, true)
-			if err := c.Close(); !errors.Is(err, store.ErrOverlaid) {
-				t.Errorf("got %v", err)
+			if a.unpack(t, cfg.Dir, true); checkpointAfter {
+				c.count(t, 1)
+				if err := c.Checkpoint(); err != nil {
+					t.Fatal(err)
+				}
 			}
-			continue
+			if err := c.CheckDir(); !errors.Is(err, store.ErrOverlaid) {
+				t.Errorf("%d restarts, checkpoint: %t: got %v", restarts, checkpointAfter, err)
+			}
 		}
-		if reopen(); moment(t, c.Store) != c.n {
-			t.Errorf("the store has lost Write %d", c.n)
+	}
+}
+
+// The manifests of two stores without a checkpoint differ only in the second of their creation.
+func TestACopyOfANewStoreOverAnotherOne(t *testing.T) {
+	_, cfg := openCounter(t)
+	a := archive(t, cfg.Dir)
+	time.Sleep(1100 * time.Millisecond)
+	c, cfg := openCounter(t)
+	a.unpack(t, cfg.Dir, true)
+	if err := c.CheckDir(); !errors.Is(err, store.ErrOverlaid) {
+		t.Errorf("got %v", err)
+	}
+}
+
+// Each run replaces the manifest and its marker while the checks go on.
+func TestOwnManifestsAreNoCopy(t *testing.T) {
+	c, cfg := openCounter(t)
+	for range 10 {
+		c.reopen(t, cfg)
+		var done atomic.Bool
+		var checks sync.WaitGroup
+		checks.Go(func() {
+			for !done.Load() && c.CheckDir() == nil {
+			}
+		})
+		c.count(t, 4)
+		err := errors.Join(c.Checkpoint(), c.Checkpoint())
+		done.Store(true)
+		if checks.Wait(); errors.Join(err, c.CheckDir()) != nil {
+			t.Fatal(err, c.CheckDir())
 		}
-		c.Close()
 	}
 }
 
