@@ -247,7 +247,7 @@ sim-full: lab ## the papers' figures at full size into doc/figures/, with their 
 
 .PHONY: differential
 differential: packages valkey ## the same commands for Quord, Redis and Valkey
-	cd test && $(GOTEST) -count 1 -timeout 15m ./differential
+	cd test && $(GOTEST) -count 1 -timeout 15m -parallel 4 ./differential
 
 # The tests of test/e2e mostly wait, so E2E_PARALLEL of them run at a time. The main job runs alone. `make test` has smoke and policy.
 E2E_PARALLEL ?= 3
