@@ -25,7 +25,7 @@ function show({ hot, largest: c, indexes }) {
   shown = hot;
   fill(byId("hot"), hot.length === 0 ? note("No key that you may read is used often.") :
     table(["Key", "#Reads", "#Writes", "#Bytes", "#Work", "#Copies"], hot.map((key) => [
-      html("span", {}, keyButton(withDatabase(key)), key.db > 0 && html("div", { class: "quiet" }, `database ${key.db}`)),
+      html("div", { class: "wraps" }, keyButton(withDatabase(key)), key.db > 0 && html("div", { class: "quiet" }, `database ${key.db}`)),
       rounded(key.reads), rounded(key.writes), key.load.bytes_per_second > 0 ? bytes(key.load.bytes_per_second) : "–",
       key.load.work_us_per_second > 0 ? duration(key.load.work_us_per_second / 1000) : "–", key.copies > 0 ? String(key.copies) : "–"])));
   fill(byId("largest"), ...(c ? [`The largest collection is the ${typeName(c.type)} `, code(c.key), ` in database ${c.database}, with ${bytes(c.bytes)}.`] :
