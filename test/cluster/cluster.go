@@ -394,8 +394,9 @@ func (c *Cluster) WaitStatus(ctx context.Context, n *Node, wanted func(admin.Sta
 		if err == nil && wanted(s) {
 			return s, nil
 		}
-		last = fmt.Sprintf("%+v", s)
-		if err != nil {
+		if err == nil {
+			last = fmt.Sprintf("%+v", s)
+		} else if ctx.Err() == nil || last == "" { // the end of ctx would hide the cause
 			last = err.Error()
 		}
 		if err := n.pause(ctx, statusEvery); err != nil {
