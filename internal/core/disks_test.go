@@ -285,3 +285,36 @@ func TestASlowDiskIsNamed(t *testing.T) {
 	slow.SlowDisk(time.Millisecond)
 	write(false)
 }
+
+// A replica on a slow disk always lacks the entries of its last syncs. It must still become a voter and count as one, but only while it
+// keeps pace.
+func TestASlowReplicaOfABusyTabletCounts(t *testing.T) {
+	for _, seed := range []uint64{1406, 1407, 1408} {
+		w := newCluster(t, sim.Config{Seed: seed, Tablets: 1, Meanwhile: []driver.Meanwhile{driver.Turns}}, 2)
+		write := func(d time.Duration, done func(admin.Status) bool) (s admin.Status) {
+			for end := w.Now() + d; w.Now() < end; {
+				for range 50 {
+					w.nodes[0].Ask("INCR", key(0))
+					w.run(2 * time.Millisecond)
+				}
+				if s = w.nodes[0].Core().StatusInfo(); done(s) {
+					break
+				}
+			}
+			return s
+		}
+		healthy := func(s admin.Status) bool { return s.Healthy && s.Nodes.Up == 3 }
+		slow := w.join()
+		slow.SteadyDisk(200 * time.Millisecond)
+		if s := write(30*time.Second, healthy); !healthy(s) {
+			t.Fatalf("seed %d: the slow node does not become a replica: %q", seed, s.Why)
+		}
+		if s := write(3*time.Second, func(s admin.Status) bool { return !healthy(s) }); !healthy(s) {
+			t.Fatalf("seed %d: the slow node does not stay a replica: %q", seed, s.Why)
+		}
+		slow.SteadyDisk(time.Hour)
+		if s := write(4*time.Second, func(s admin.Status) bool { return s.Tablets.UnderReplicated > 0 }); s.Tablets.UnderReplicated == 0 {
+			t.Fatalf("seed %d: a replica counts although it stores nothing", seed)
+		}
+	}
+}

@@ -127,6 +127,7 @@ func (g *Group) Tick(now time.Duration, rank int, live func(ident.NodeID) bool) 
 			g.quiesce.announcing, g.quiesce.active = g.canQuiesce(live), false
 			g.planComparison(g.quiesce.announcing)
 			g.earlier.note(g, now)
+			g.pace.note(g, now)
 			g.raft.Tick()
 			if !g.raft.HasReady() {
 				g.maybeQuiesce() // no other replica needs a heartbeat
@@ -284,7 +285,7 @@ func (g *Group) updateLeadership(now time.Duration, rd *raft.Ready) {
 	g.leader, g.quiesce = soft.Lead, quiescence{}
 	leading := soft.RaftState == raft.StateLeader
 	if leading != g.leading {
-		g.handover = handover{}
+		g.handover, g.pace = handover{}, pace{begun: now, commit: g.log.hard.Commit}
 	}
 	switch {
 	case leading && !g.leading:

@@ -57,6 +57,7 @@ type Group struct {
 	plan     plan
 	handover handover
 	earlier  earlierCommit
+	pace     pace
 	long     longAppends
 	removed  bool                    // the descriptor no longer contains this replica
 	unlisted map[uint64]ident.NodeID // senders that are not in the descriptor

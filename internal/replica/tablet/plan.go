@@ -70,7 +70,7 @@ func (s Step) Continues() bool { return s != Settled && s != Waiting && s != Stu
 // it with an explanation. live reports whether a node is connected, able whether it may also lead and get new replicas, because
 // it has disk space. add is the number of learners that the node's limit of transfers admits now.
 //
-// A new replica is a learner until it has caught up. A joint change removes at most as many voters as it adds. A
+// A new replica is a learner until it has caught up or keeps pace. A joint change removes at most as many voters as it adds. A
 // group does not stay at two voters if three targets are live: two learners catch up and become voters together. A
 // leader that is to be removed hands leadership over first. Nothing changes while a majority of the current or the
 // future voters is unreachable: such a proposal would be decided later, when it may be wrong. While a voter is
@@ -104,7 +104,7 @@ func (g *Group) Plan(now time.Duration, targets []ident.NodeID, live, able func(
 		switch {
 		case r.Role == Learner && !wanted(r.Node):
 			return g.change(func(next *Descriptor) { next.drop(r.ID) }, "drop learner "+r.Node.Short())
-		case r.Role == Learner && g.caughtUp(r.ID):
+		case r.Role == Learner && (g.caughtUp(r.ID) || g.keepsPace(r.ID)):
 			ready = append(ready, r)
 		case r.Role == Learner:
 			behind = append(behind, r)
@@ -332,14 +332,14 @@ func (g *Group) isWithin(id, entries uint64) bool {
 	return id == g.replica || g.quiesce.on || g.follows(id, entries)
 }
 
-// MissingVoters returns the number of voters that are unreachable or have not caught up. Only a leader knows it.
+// MissingVoters returns the number of voters that are unreachable, or have neither caught up nor kept pace. Only a leader knows it.
 func (g *Group) MissingVoters(live func(ident.NodeID) bool) (n int) {
 	for i := range g.head.descriptor.Replicas {
 		r := &g.head.descriptor.Replicas[i]
 		if r.Role != Voter && r.Role != Incoming {
 			continue
 		}
-		if !live(r.Node) || !g.UpToDate(r.ID) {
+		if !live(r.Node) || !g.UpToDate(r.ID) && !g.keepsPace(r.ID) {
 			n++
 		}
 	}
