@@ -312,6 +312,10 @@ func TestASlowReplicaOfABusyTabletCounts(t *testing.T) {
 		if s := write(3*time.Second, func(s admin.Status) bool { return !healthy(s) }); !healthy(s) {
 			t.Fatalf("seed %d: the slow node does not stay a replica: %q", seed, s.Why)
 		}
+		w.run(3 * time.Second)
+		if s := write(2*time.Second, func(s admin.Status) bool { return !healthy(s) }); !healthy(s) {
+			t.Fatalf("seed %d: the slow node is no replica after a pause of the writes: %q", seed, s.Why)
+		}
 		slow.SteadyDisk(time.Hour)
 		if s := write(4*time.Second, func(s admin.Status) bool { return s.Tablets.UnderReplicated > 0 }); s.Tablets.UnderReplicated == 0 {
 			t.Fatalf("seed %d: a replica counts although it stores nothing", seed)

@@ -7,13 +7,13 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 )
 
-// A follower on a slow disk always lacks the entries of its last syncs, so in a busy tablet it never catches up. It is still as good a
-// copy as the others if it does not fall further behind. The leader measures that in rounds (Raft dissertation, 4.2.1).
+// A follower on a slow disk always lacks the entries of its last syncs, so in a busy tablet it never catches up. It still counts as
+// a replica if it does not fall further behind. The leader measures that in rounds (Raft dissertation, 4.2.1).
 
 const (
 	// paceRound is the time in which a follower has to store the entries of the round before.
 	paceRound = time.Second
-	// paceRounds is how many rounds in a row it has to do that. A follower with a fast disk catches up sooner.
+	// paceRounds is how many rounds in a row it has to do that. Meanwhile a fast learner catches up fully, before it is promoted.
 	paceRounds = 5
 )
 
@@ -21,7 +21,7 @@ const (
 type pace struct {
 	begun  time.Duration  // when the present round began
 	commit uint64         // the commit index at that time
-	rounds map[uint64]int // for each replica, the rounds in a row in which it has kept pace; nil unless the tablet is busy
+	rounds map[uint64]int // for each replica, the rounds in a row in which it has kept pace; nil until the tablet is busy
 }
 
 // note ends the round if its time is over.
@@ -30,7 +30,7 @@ func (p *pace) note(g *Group, now time.Duration) {
 		return
 	}
 	next := pace{begun: now, commit: g.log.hard.Commit}
-	if next.commit > p.commit+caughtUp {
+	if p.rounds != nil || next.commit > p.commit+caughtUp { // with fewer entries, a follower that keeps pace has also caught up
 		next.rounds = map[uint64]int{}
 		g.raft.WithProgress(func(id uint64, _ raft.ProgressType, pr progress) {
 			if pr.State == tracker.StateReplicate && pr.Match >= p.commit {
@@ -41,5 +41,7 @@ func (p *pace) note(g *Group, now time.Duration) {
 	*p = next
 }
 
-// keepsPace reports whether a replica of a busy tablet has for some time been less than a round behind.
-func (g *Group) keepsPace(id uint64) bool { return g.pace.rounds[id] == paceRounds }
+// keepsPace reports whether a replica still receives the log, and has kept pace in the latest rounds. It may lack the entries of two rounds.
+func (g *Group) keepsPace(id uint64) bool {
+	return g.pace.rounds[id] == paceRounds && g.follows(id, g.log.hard.Commit)
+}

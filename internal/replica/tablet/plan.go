@@ -12,7 +12,7 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 )
 
-// caughtUp is how many entries a learner may lack when it is promoted.
+// caughtUp is how many entries a replica may lack when it is to lead, or when it is promoted without having kept pace.
 const caughtUp = 64
 
 // almostCaughtUp is how many entries a voter may lack when others leave that the tablet has used until then. A slower node always lacks
@@ -104,7 +104,7 @@ func (g *Group) Plan(now time.Duration, targets []ident.NodeID, live, able func(
 		switch {
 		case r.Role == Learner && !wanted(r.Node):
 			return g.change(func(next *Descriptor) { next.drop(r.ID) }, "drop learner "+r.Node.Short())
-		case r.Role == Learner && (g.caughtUp(r.ID) || g.keepsPace(r.ID)):
+		case r.Role == Learner && (g.caughtUp(r.ID) || live(r.Node) && g.keepsPace(r.ID)):
 			ready = append(ready, r)
 		case r.Role == Learner:
 			behind = append(behind, r)
@@ -158,7 +158,7 @@ func (g *Group) Plan(now time.Duration, targets []ident.NodeID, live, able func(
 	return step, why
 }
 
-// promote turns learners that have caught up into voters and removes as many surplus voters.
+// promote turns the learners that are ready into voters and removes as many surplus voters.
 func (g *Group) promote(
 	now time.Duration, voters, ready, behind, surplus []Replica, missing []ident.NodeID, want int, live, able func(ident.NodeID) bool,
 ) (Step, string, bool) {
@@ -324,22 +324,22 @@ func (g *Group) Lagging() []Replica {
 	return out
 }
 
-// UpToDate reports whether a replica is this leader, or has caught up with it.
-func (g *Group) UpToDate(id uint64) bool { return g.isWithin(id, caughtUp) }
+// UpToDate reports whether a replica is this leader, has caught up with it, or keeps pace.
+func (g *Group) UpToDate(id uint64) bool { return g.isWithin(id, caughtUp) || g.keepsPace(id) }
 
 // isWithin reports whether a replica is this leader, or lacks at most so many entries.
 func (g *Group) isWithin(id, entries uint64) bool {
 	return id == g.replica || g.quiesce.on || g.follows(id, entries)
 }
 
-// MissingVoters returns the number of voters that are unreachable, or have neither caught up nor kept pace. Only a leader knows it.
+// MissingVoters returns the number of voters that are unreachable or not up to date. Only a leader knows it.
 func (g *Group) MissingVoters(live func(ident.NodeID) bool) (n int) {
 	for i := range g.head.descriptor.Replicas {
 		r := &g.head.descriptor.Replicas[i]
 		if r.Role != Voter && r.Role != Incoming {
 			continue
 		}
-		if !live(r.Node) || !g.UpToDate(r.ID) && !g.keepsPace(r.ID) {
+		if !live(r.Node) || !g.UpToDate(r.ID) {
 			n++
 		}
 	}
