@@ -119,7 +119,7 @@ func (p *machines) saveLogs() {
 	}
 }
 
-// Debian's own unit, with its redis.conf and its filter of system calls, runs Quord. The keys of Redis are there.
+// Debian's own unit, with its redis.conf and its filter of system calls, runs Quord. The keys of Redis are there, and Quord can save them.
 func (p *machines) replaceRedis(t *testing.T) {
 	m := p.boot(t, 100)
 	m.sh(t, `printf "bind %s\nrequirepass %s\n" >>/etc/redis/redis.conf; systemctl start redis-server`, m.ip, password)
@@ -143,7 +143,12 @@ func (p *machines) replaceRedis(t *testing.T) {
 		}
 		return err
 	})
-	m.sh(t, "systemctl start redis-server; systemctl stop redis-server; systemctl show redis-server | grep -x Result=success")
+	must(t, client.Save(t.Context()).Err())
+	const stop = "systemctl stop redis-server; systemctl show redis-server | grep -x Result=success"
+	m.sh(t, "systemctl start redis-server; "+stop)
+	m.sh(t, "echo 'appendonly yes' >>/etc/redis/redis.conf; systemctl start redis-server")
+	eventually(t, func() error { return client.Set(t.Context(), "last", "of Quord", 0).Err() })
+	m.sh(t, stop+"; ls /var/lib/redis/appendonlydir/*.manifest")
 }
 
 // packagedCluster has a node on each of its machines.

@@ -143,8 +143,9 @@ func (w draftWriter) draftAOF(base, manifest string) error {
 	r := w.redis
 	switch err := os.Mkdir(r.at(r.AOFDir), 0o755); {
 	case err == nil:
-		user, group := r.owner()
-		_ = os.Lchown(r.at(r.AOFDir), user, group) // see handOver
+		if user, group, give := r.owner(); give {
+			_ = os.Lchown(r.at(r.AOFDir), user, group) // see handOver
+		}
 	case !errors.Is(err, fs.ErrExist):
 		return err
 	}
@@ -295,15 +296,16 @@ func (r redisDir) isOfValkey() bool {
 	})
 }
 
-// owner returns the user and the group of Redis: those of its files, or else of its directory.
-func (r redisDir) owner() (user, group int) {
+// owner returns the user and the group of Redis: those of its files, or else of its directory. give is false unless this process
+// is root and they belong to another user. Nobody else may even try a chown: Debian's unit for Redis kills the process for it.
+func (r redisDir) owner() (user, group int, give bool) {
 	for _, name := range append(r.loadable(), ".") {
 		var s syscall.Stat_t
 		if syscall.Stat(r.at(name), &s) == nil && s.Uid != 0 {
-			return int(s.Uid), int(s.Gid)
+			return int(s.Uid), int(s.Gid), os.Geteuid() == 0
 		}
 	}
-	return -1, -1
+	return 0, 0, false
 }
 
 // handOver gives a new file the mode of the RDB file that it replaces, and the owner of Redis's files. Only root can change the owner, and
@@ -312,5 +314,7 @@ func (r redisDir) handOver(f *os.File) {
 	if old, err := os.Stat(r.at(r.RDB)); err == nil {
 		_ = f.Chmod(old.Mode().Perm() | 0o600) // some file systems have no modes
 	}
-	_ = f.Chown(r.owner()) // it fails for all users but root
+	if user, group, give := r.owner(); give {
+		_ = f.Chown(user, group) // some file systems have no owners
+	}
 }
