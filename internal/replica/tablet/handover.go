@@ -202,7 +202,7 @@ func (g *Group) handOverToTarget(now time.Duration, targets []ident.NodeID, able
 		}
 		switch {
 		case !g.caughtUp(r.ID) && g.keepsPace(r.ID):
-			continue // it may never catch up
+			continue // this replica may never catch up
 		case !g.caughtUp(r.ID):
 			return CatchingUp, "the replica that should lead is behind"
 		case g.handover.pauses(now, r.ID):

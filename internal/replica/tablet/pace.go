@@ -43,5 +43,5 @@ func (p *pace) note(g *Group, now time.Duration) {
 
 // keepsPace reports whether a replica still receives the log, and has kept pace in the latest rounds. It may lack the entries of two rounds.
 func (g *Group) keepsPace(id uint64) bool {
-	return g.pace.rounds[id] == paceRounds && g.follows(id, g.log.hard.Commit)
+	return g.pace.rounds[id] == paceRounds && g.follows(id, g.log.hard.Commit) // any number of entries may be missing
 }
