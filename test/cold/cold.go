@@ -80,6 +80,9 @@ func (r *run) all(ctx context.Context, sets []dataSet) (err error) {
 	if r.rate, err = r.disk.Rate(32, r.duration/2); err != nil {
 		return err
 	}
+	if r.release != "" {
+		fmt.Fprintf(r.out, "The nodes run the release %s instead. ", r.release)
+	}
 	fmt.Fprintf(r.out, "%d MB of data, and %d MiB for each node. A disk of %s gives %.0f reads a second to one thread, and %.0f to 32. 50 connections, one run of %s.\n",
 		r.mb, r.memory, r.delay, one, r.rate, r.duration)
 	for _, s := range sets {
