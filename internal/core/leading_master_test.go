@@ -218,7 +218,7 @@ func TestAFirstTargetWithASlowDiskDoesNotLead(t *testing.T) {
 // Only the master sees the node whose disk is faster, so it finds itself slow, and the first target finds it fit. The votes for the
 // next leader take longer than the time after which replicas campaign again.
 func TestViewsThatDifferDoNotSwingTheLeadership(t *testing.T) {
-	for _, seed := range []uint64{9657, 9659, 9679, 9702, 9718, 9727} {
+	for _, seed := range []uint64{9657, 9659, 9679, 9685, 9702, 9718, 9727} {
 		slowDownTheMaster(t, seed)
 	}
 }

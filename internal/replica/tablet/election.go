@@ -23,7 +23,7 @@ type election struct {
 	heartbeatAt time.Duration // when a leader sends its next heartbeat
 	// votedUntil is until when the first append of the candidate that got this replica's vote may be under way.
 	votedUntil time.Duration
-	// voteLate is set if a campaign fell due while this replica's vote for another replica waited for the disk.
+	// voteLate is set if a campaign fell due while this replica's vote waited for the disk.
 	voteLate bool
 	// yieldUntil is until when this replica lets the candidate yieldTo, which has a better rank, campaign alone.
 	yieldUntil time.Duration
@@ -168,8 +168,8 @@ func (g *Group) Tick(now time.Duration, rank int, live func(ident.NodeID) bool) 
 	if now < e.campaignAt {
 		return e.campaignAt
 	}
-	// The candidate gets a vote only after its sync, and then needs time to win. A replica with a slow disk would otherwise depose it.
-	voting := g.work.held && g.log.hard.Vote != 0 && g.log.hard.Vote != g.replica
+	// A vote counts only after its sync, also a candidate's own. The candidate then needs time to win, and a new campaign would depose it.
+	voting := g.work.held && g.log.hard.Vote != 0
 	if e.voteLate = e.voteLate || voting; voting || refusesToLead(g) {
 		return now + t.Stagger
 	}
