@@ -105,3 +105,21 @@ func TestTheProbesCountASlowReplica(t *testing.T) {
 		})
 	}
 }
+
+// The syncs of the votes take longer than the time after which a candidate campaigns again.
+func TestACandidateWaitsForItsOwnVote(t *testing.T) {
+	for _, seed := range []uint64{1410, 1411, 1412} {
+		w := newCluster(t, sim.Config{Seed: seed, Tablets: 1}, 3)
+		w.run(5 * time.Second)
+		leader, others := w.nodesOf(0)
+		term := leader.Core().Replica(0).Term()
+		for _, n := range others {
+			n.SteadyDisk(400 * time.Millisecond)
+		}
+		leader.Kill()
+		w.until(30*time.Second, "the next leader", func() bool { return w.Leader(0) != nil })
+		if passed := w.Leader(0).Core().Replica(0).Term() - term; passed != 1 {
+			t.Errorf("seed %d: %d terms have passed in one election", seed, passed)
+		}
+	}
+}
