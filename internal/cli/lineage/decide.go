@@ -47,7 +47,7 @@ func (r *Record) age(v View) age {
 	switch {
 	case now.Digest == then.Digest:
 		return notNewer
-	case v.Continues:
+	case v.Continues, v.Files[v.Loaded[0]].Saved: // Redis has appended to the imported data, or to the latest save
 		return newer
 	case now.Time == 0:
 		return unknown

@@ -130,3 +130,22 @@ func TestNewOwnersAfterAStopKeepNothing(t *testing.T) {
 		}
 	}
 }
+
+// Redis has appended to the node's save. That is newer than the import, also if both have the same second, or the clock was set back.
+func TestCommandsAfterASave(t *testing.T) {
+	const then = 100
+	for _, saved := range []int64{then - 1, then, then + 1} {
+		first := viewOf(File{}, File{Digest: "first"})
+		first.Data = Data{Digest: "first", Size: 10, Time: then, AppendOnly: true}
+		v := View{
+			Key: first.Key, Files: map[string]File{"base": {Digest: "base", Saved: true}, "commands": {Digest: "commands"}},
+			Loaded: []string{"base", "commands"}, Data: Data{Size: 5, Time: saved, AppendOnly: true, ByRedis: true},
+		}
+		for stored, want := range map[Mark]Verdict{Unwritten: Import, Saved: Refuse, Written: Refuse} {
+			r := New(first, then)
+			if got := r.Decide(v, r.Start(v, stored)); got != want {
+				t.Errorf("a save at %d, with the mark %q: got %d, want %d", saved, stored, got, want)
+			}
+		}
+	}
+}
