@@ -283,7 +283,8 @@ func TestDirectoryRemovedWhileRunning(t *testing.T) {
 		m.start("--init")
 		c := m.client()
 		c.must("+OK", "SET", "a", "b")
-		if err := os.RemoveAll(m.dir); err != nil {
+		// The node may add a file to a directory that is being emptied, but not to one that has another name.
+		if err := errors.Join(os.Rename(m.dir, m.dir+".gone"), os.RemoveAll(m.dir+".gone")); err != nil {
 			t.Fatal(err)
 		}
 		if busy {
