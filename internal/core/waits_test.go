@@ -293,3 +293,19 @@ func TestAPromiseHidesNoWrongType(t *testing.T) {
 	w.must(n, "SET", "q", "text")
 	w.want("the second client", w.must(n, "_elements", "100", "0", "list", "q"), ":1\r\n")
 }
+
+// The only element is promised to a client that declines it. A client with a short timeout has asked meanwhile, and is told of it.
+func TestAShortTimeoutOutlastsAPromise(t *testing.T) {
+	w := newRing(t, 1, 3)
+	n := w.nodes[0]
+	w.must(n, "RPUSH", "q", "job")
+	w.want("the first client", w.must(n, "_elements", "100", "0", "list", "q"), ":1\r\n")
+	second := w.nodes[1].Ask("_elements", "1", "0", "list", "q")
+	w.run(50 * time.Millisecond)
+	w.must(n, "_elements", "-1", "0", "list", "q")
+	w.answered(20*time.Millisecond, second)
+	w.want("the second client", second.Reply(), ":1\r\n")
+	third := n.Ask("_elements", "1", "0", "list", "q")
+	w.answered(300*time.Millisecond, third)
+	w.want("a client for which nobody declines", third.Reply(), ":0\r\n")
+}

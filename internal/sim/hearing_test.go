@@ -285,3 +285,18 @@ func TestAClusterAwarePopOutlastsShortOutages(t *testing.T) {
 		t.Errorf("the pop ends with %q", got)
 	}
 }
+
+// A pop with keys in two tablets is promised an element of each. It takes one, and must not hide the rest from the next clients.
+func TestAPopOfSeveralKeysHidesNoElement(t *testing.T) {
+	w := threeNodes(t, 1, 16)
+	for i := range 54 {
+		first, second := fmt.Sprint("first", i), fmt.Sprint("second", i)
+		replyOf(w, w.machines[0].Ask("RPUSH", first, "a", "b"))
+		replyOf(w, w.machines[0].Ask("RPUSH", second, "c"))
+		for j, keys := range []string{first + " " + second, []string{second, first}[i%2], []string{first, second}[i%2]} {
+			if took, err := takeWith(new(blocking.Taker), w.machines[(i+j*(i/3))%3], ms, "BLPOP "+keys+" 0.001"); err != nil || took > 50*ms {
+				t.Fatalf("BLPOP %s ends after %v with %v", keys, took, err)
+			}
+		}
+	}
+}

@@ -185,8 +185,11 @@ func (t *take) takeData(first bool) (reply []byte, direct bool, err error) {
 		return reply, true, err
 	}
 	if some, ok := pipeline.FirstKeys(slots, t.cmd); ok {
-		reply, err = t.attempt(some, !t.asked.toldOfFirst())
-		t.asked.attempted(some)
+		told := t.asked.toldOfFirst()
+		reply, err = t.attempt(some, !told)
+		if told { // the attempt does not end a promise that comes meanwhile
+			t.asked.attempted(some)
+		}
 		if err != nil || !eval.IsNothing(reply) {
 			return reply, true, err
 		}

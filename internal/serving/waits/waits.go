@@ -129,6 +129,9 @@ func (w *Waits) Await(t uint32, r *tablet.Request, limit, waited time.Duration) 
 		w.reply(q, ready, o)
 		return request.Accepted
 	}
+	if ready > 0 {
+		q.until = max(q.until, w.node.Now+w.node.Links.Wait(declineWithin, 2))
+	}
 	q.remember()
 	for _, k := range q.claim.keys {
 		w.queue(k).add(q)
