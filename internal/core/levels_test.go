@@ -255,3 +255,19 @@ func numberIn(reply string) (n int) {
 	fmt.Sscan(text, &n)
 	return n
 }
+
+// Only the leader can answer for a key that has just expired. The other replicas still count for the quorum.
+func TestQuorumReadsOfAnExpiredKey(t *testing.T) {
+	w := newCluster(t, sim.Config{Seed: 1420, Tablets: 1}, 3)
+	for _, replicas := range []uint8{0, 3} {
+		for _, n := range w.nodes {
+			w.must(n, "SET", "k", "v", "PX", "3030")
+			w.run(3035 * time.Millisecond)
+			c := n.AskAt(request.Level{Kind: request.Quorum, Replicas: replicas}, "GET", "k")
+			w.answered(time.Second, c)
+			if c.Reply() != "_\r\n" || c.Took > 20*time.Millisecond {
+				t.Errorf("%d replicas, at %s: %q after %v", replicas, n.Name(), c.Reply(), c.Took)
+			}
+		}
+	}
+}

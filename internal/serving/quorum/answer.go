@@ -32,6 +32,9 @@ func (c *Reads) handleRead(from ident.NodeID, m *wire.ReplicaRead) {
 		return
 	}
 	w := &replicaWaiter{all: c, node: from, id: m.ID, tablet: m.Tablet}
+	if m.Index == 0 {
+		w.position = &at
+	}
 	if o := c.readAt(g, m.Index, commands, w); o != request.Accepted {
 		c.node.Out.Add(from, false, refuse)
 	}
@@ -47,6 +50,8 @@ type replicaWaiter struct {
 	node   ident.NodeID
 	id     uint64
 	tablet uint32
+	// position is set for a first question. If only the leader can evaluate the read, this replica still counts for the quorum.
+	position *tablet.Position
 }
 
 // Ended implements tablet.Waiter.
@@ -54,6 +59,9 @@ func (w *replicaWaiter) Ended(o request.Outcome, replies [][]byte) {
 	m := &wire.ReplicaReply{ID: w.id, Outcome: o.Kind()}
 	if g := w.all.node.Replica(w.tablet); o == request.Done && g != nil {
 		m = replicaReply(w.id, tablet.Position{Replica: g.Replica(), Epoch: g.Descriptor().Epoch, Applied: g.Applied()}, statemachine.AppendReplies(nil, replies))
+	}
+	if o == request.NotLeader && w.position != nil {
+		m = replicaReply(w.id, *w.position, nil)
 	}
 	if len(m.Replies) > wire.MaxReplies {
 		m = &wire.ReplicaReply{ID: w.id, Outcome: request.NotLeader} // the leader explains the error
