@@ -38,7 +38,7 @@ var differences = map[string]string{
 	"info":              "A script gets only `redis_version`, `maxmemory`, `maxmemory_policy`, and the constants `redis_mode:standalone`, `arch_bits:64`, `loading:0`, `aof_enabled:1`, `role:master`, `connected_slaves:0` and `cluster_enabled:0`.",
 	"sort":              "Fails for more than about a million elements. ALPHA compares bytes, in every locale. The same holds for SORT_RO.",
 	"xtrim":             "With MAXLEN ~, up to 99 entries or about 4 KB too many may remain, not always as many as in Redis. The same holds for XADD.",
-	"xadd":              "With IDMP or IDMPAUTO, a message is remembered for exactly IDMP-DURATION from the time in its ID.",
+	"xadd":              "With IDMP or IDMPAUTO, a message is remembered for exactly IDMP-DURATION from the time in its ID. Here and in other commands, an ID such as +1, with a sign or a blank, is refused.",
 	"xreadgroup":        "A group's first calls with CLAIM sort the pending entries by time, 4,096 each.",
 	"xinfo|groups":      "The lag is that of Redis 8.8, but always 0 at the end of the stream. An ENTRIESREAD above the number of added entries stays until the next read.",
 	"xinfo|stream":      "Has the fields of idempotent producers only if the stream has used them, and nacked-count only above 0, because older clients refuse them. Expired messages count until later XADDs remove them.",
