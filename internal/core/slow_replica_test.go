@@ -113,6 +113,9 @@ func TestACandidateWaitsForItsOwnVote(t *testing.T) {
 		w.run(5 * time.Second)
 		leader, others := w.nodesOf(0)
 		if leader == w.Leader(core.System) {
+			if seed > 1450 {
+				t.Fatal("one node always leads both groups")
+			}
 			continue // with a second election on the same disks, a vote may wait for two syncs, and the candidate gives up
 		}
 		elections++

@@ -18,8 +18,8 @@ import (
 // promiseLasts is how long a promise holds up other clients at most, if the node of its client has failed.
 const promiseLasts = time.Second
 
-// declineWithin is how long a client that finds only promised elements waits at least. A client with several keys may decline one of them
-// just after its reply, and a shorter timeout would then hide that element. An idle Redis notices a timeout as late.
+// declineWithin is the shortest timeout of a client that finds only promised elements. A client with several keys may decline one of them
+// just after its reply, and a shorter timeout would then hide that element.
 const declineWithin = 100 * time.Millisecond
 
 // promise is a promise to a client.

@@ -13,8 +13,8 @@ import (
 	"bytes"
 	"math"
 	"math/rand/v2"
-	"slices"
 	"regexp"
+	"slices"
 	"strconv"
 
 	"github.com/quorddb/quord/internal/redis/command"
@@ -171,7 +171,7 @@ var signedNumber = regexp.MustCompile(`^(?: +\+?|\+)(\d+)$`)
 // avoidSignedIDs leaves only the digits of such a number, which may have taken the place of an ID. Redis accepts it there, and Quord does not.
 func avoidSignedIDs(args [][]byte) {
 	for i, a := range args {
-		if m := signedNumber.FindSubmatch(a); m != nil {
+		if m := signedNumber.FindSubmatch(a); m != nil && lower(args[i-1]) != "count" {
 			args[i] = m[1]
 		}
 	}
