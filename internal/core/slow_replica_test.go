@@ -108,17 +108,10 @@ func TestTheProbesCountASlowReplica(t *testing.T) {
 
 // The syncs of the votes take longer than the time after which a candidate campaigns again.
 func TestACandidateWaitsForItsOwnVote(t *testing.T) {
-	for seed, elections := uint64(1410), 0; elections < 3; seed++ {
+	for _, seed := range []uint64{1410, 1411, 1412} {
 		w := newCluster(t, sim.Config{Seed: seed, Tablets: 1}, 3)
 		w.run(5 * time.Second)
 		leader, others := w.nodesOf(0)
-		if leader == w.Leader(core.System) {
-			if seed > 1450 {
-				t.Fatal("one node always leads both groups")
-			}
-			continue // with a second election on the same disks, a vote may wait for two syncs, and the candidate gives up
-		}
-		elections++
 		term := leader.Core().Replica(0).Term()
 		for _, n := range others {
 			n.SteadyDisk(400 * time.Millisecond)

@@ -13,7 +13,6 @@ import (
 	"bytes"
 	"math"
 	"math/rand/v2"
-	"regexp"
 	"slices"
 	"strconv"
 
@@ -143,9 +142,6 @@ func (s *Sequence) Next() [][]byte {
 	}
 	if s.oneIn(40) {
 		args = s.spoil(args)
-		if s.cfg.Group == "stream" {
-			avoidSignedIDs(args)
-		}
 	}
 	if s.choices[i].name == "lpos" {
 		avoidLeastRank(args)
@@ -161,18 +157,6 @@ func avoidLeastRank(args [][]byte) {
 	for i := 1; i < len(args); i++ {
 		if lower(args[i-1]) == "rank" && string(args[i]) == "-9223372036854775808" {
 			args[i] = []byte("-9223372036854775807")
-		}
-	}
-}
-
-// signedNumber matches a number behind blanks or a plus sign.
-var signedNumber = regexp.MustCompile(`^(?: +\+?|\+)(\d+)$`)
-
-// avoidSignedIDs leaves only the digits of such a number, which may have taken the place of an ID. Redis accepts it there, and Quord does not.
-func avoidSignedIDs(args [][]byte) {
-	for i, a := range args {
-		if m := signedNumber.FindSubmatch(a); m != nil && lower(args[i-1]) != "count" {
-			args[i] = m[1]
 		}
 	}
 }
