@@ -19,6 +19,7 @@ func (n *node) propose(number uint64, value string, w Waiter) request.Outcome {
 
 func TestWritesOfOneTurnShareAMessage(t *testing.T) {
 	w := grown(t, 3, 3, 3)
+	w.until("no replica lacks an earlier entry", w.replicasEqual)
 	leader, messages, entries := w.leader(), 0, 0
 	w.hold = func(_, to int, m *message) time.Duration {
 		if m.kind == pb.MsgApp && len(m.Entries) > 0 && to == (leader.at+1)%3 {
