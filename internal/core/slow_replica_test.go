@@ -123,3 +123,22 @@ func TestACandidateWaitsForItsOwnVote(t *testing.T) {
 		}
 	}
 }
+
+// If the dead node has led the system group too, two elections share the slow disks. A vote may then wait for two syncs, and the
+// candidate campaigns again. Both groups must still find a leader.
+func TestTwoElectionsOnSlowDisksEnd(t *testing.T) {
+	for seed, elections := uint64(1410), 0; elections < 3; seed++ {
+		w := newCluster(t, sim.Config{Seed: seed, Tablets: 1}, 3)
+		w.run(5 * time.Second)
+		leader, others := w.nodesOf(0)
+		if leader != w.Leader(core.System) {
+			continue
+		}
+		elections++
+		for _, n := range others {
+			n.SteadyDisk(400 * time.Millisecond)
+		}
+		leader.Kill()
+		w.until(10*time.Second, "the next leaders", func() bool { return w.Leader(0) != nil && w.Leader(core.System) != nil })
+	}
+}
