@@ -262,7 +262,7 @@ REPEATED_E2E ?= ./e2e ./embedded ./readme
 REPEAT = $(GOTEST) -count $(REPEATS) -shuffle $(SEED) -timeout $(SOAK_TIMEOUT) -p 1 -parallel $(E2E_PARALLEL)
 
 .PHONY: repeat
-repeat: packages search-libraries ## the tests in real time, REPEATS times idle and as often beside other load (some: ARGS='-run Sentinel')
+repeat: packages valkey search-libraries ## the tests in real time, REPEATS times idle and as often beside other load (some: ARGS='-run Sentinel')
 	@failed=0; for load in '' '$(CURDIR)/tools/under-load.sh'; do \
 		echo "repeat: $${load:-idle}"; \
 		$$load $(REPEAT) $(REPEATED_UNIT) $(ARGS) || failed=1; \
