@@ -128,6 +128,9 @@ func TestACandidateWaitsForItsOwnVote(t *testing.T) {
 // candidate campaigns again. Both groups must still find a leader.
 func TestTwoElectionsOnSlowDisksEnd(t *testing.T) {
 	for seed, elections := uint64(1410), 0; elections < 3; seed++ {
+		if seed > 1500 {
+			t.Fatalf("one node led both groups in only %d worlds", elections)
+		}
 		w := newCluster(t, sim.Config{Seed: seed, Tablets: 1}, 3)
 		w.run(5 * time.Second)
 		leader, others := w.nodesOf(0)
