@@ -14,7 +14,7 @@ func TestVersionWithoutTheLinker(t *testing.T) {
 		version, commit string
 	}{
 		{"v1.2.3", nil, "v1.2.3", "unknown"},
-		{"v0.0.0-20261225210000-0123456789ab", nil, "v0.7.0-dev.20261225210000-0123456789ab", "0123456789ab"},
+		{"v0.0.0-20261225210000-0123456789ab", nil, "v0.8.0-dev.20261225210000-0123456789ab", "0123456789ab"},
 		{"v1.2.4-0.20261225210000-0123456789ab", nil, "v1.2.4-0.20261225210000-0123456789ab", "0123456789ab"},
 		{"v1.2.3+dirty", clone, "v1.2.3+dirty", "0123456789ab+changes"},
 		{"(devel)", nil, "devel", "unknown"},

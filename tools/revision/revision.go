@@ -13,7 +13,7 @@ import (
 )
 
 // Next is the release that this source leads to. Its middle number is its format.
-const Next = "v0.7.0"
+const Next = "v0.8.0"
 
 // Revision describes the files of a clone.
 type Revision struct {

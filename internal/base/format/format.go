@@ -27,11 +27,12 @@ const (
 	five  Number = 5
 	six   Number = 6
 	seven Number = 7
+	eight Number = 8
 
 	// Oldest is the oldest format that this version can serve.
 	Oldest Number = 1
 	// Newest is the newest format that this version knows, and that of a new cluster.
-	Newest = seven
+	Newest = eight
 )
 
 // A Rule is one difference between two formats. rules.go has all of them.

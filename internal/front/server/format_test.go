@@ -8,7 +8,7 @@ import (
 
 // A user who tries a new command during an upgrade learns of the step that is left, and a transaction with it has no effect.
 func TestLaterCommandsNameTheRaise(t *testing.T) {
-	const advice = " needs format 2, and the cluster uses format 1: when all nodes have this version, run `quord set format 7`"
+	const advice = " needs format 2, and the cluster uses format 1: when all nodes have this version, run `quord set format 8`"
 	node := newFakeNode(t, 1)
 	node.format = format.Oldest
 	c := newTestServer(t, Config{}, node).dial()
