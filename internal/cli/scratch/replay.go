@@ -59,20 +59,24 @@ func (s *Server) EndReplay() error {
 	return s.replay(queue, epoch)
 }
 
+// replay executes writes in order. An entry ends early after much work, and then the next one takes the rest.
 func (s *Server) replay(commands []request.Command, now int64) error {
-	replies, err := s.apply(commands, now, eval.MaxMemory)
-	if err != nil {
-		return s.explain(err)
-	}
-	if len(replies) != len(commands) {
-		return fmt.Errorf("replay %.64q: it was not executed", commands[0].Args[0])
-	}
-	for i, reply := range replies {
-		if len(reply) <= 2 || reply[0] != '-' {
-			s.noteDone(&commands[i])
-		} else if err := s.noteRefused(&commands[i], reply[1:len(reply)-2]); err != nil {
-			return err
+	for len(commands) > 0 {
+		replies, err := s.apply(commands, now, eval.MaxMemory)
+		if err != nil {
+			return s.explain(err)
 		}
+		if len(replies) == 0 {
+			return fmt.Errorf("replay %.64q: it was not executed", commands[0].Args[0])
+		}
+		for i, reply := range replies {
+			if len(reply) <= 2 || reply[0] != '-' {
+				s.noteDone(&commands[i])
+			} else if err := s.noteRefused(&commands[i], reply[1:len(reply)-2]); err != nil {
+				return err
+			}
+		}
+		commands = commands[len(replies):]
 	}
 	return nil
 }
