@@ -362,3 +362,35 @@ func FuzzIndex(f *testing.F) {
 		}
 	})
 }
+
+// A gateway before the storage answers the first request for each file with 404. Nobody may conclude that the archive has a gap.
+func TestA404OfAGatewayCostsNoMoment(t *testing.T) {
+	a := newAged(t)
+	early := a.pass(3)
+	a.restart()
+	a.pass(2)
+	a.backUp()
+	a.pass(2)
+	misroute := func() {
+		asked := map[string]bool{}
+		a.Misroute(func(r mocks3.Request) bool {
+			first := !asked[r.Name]
+			asked[r.Name] = true
+			return first && r.Method == "GET"
+		})
+	}
+	misroute()
+	must(t, a.archive().prune(t.Context()))
+	misroute()
+	a.expect(at(early), "0:n=3")
+	misroute()
+	f := &follower{FollowOptions: FollowOptions{Progress: quiet}, files: &writer{Archive: a.archive()}, watch: new(watch)}
+	f.backups = &backups{watch: f.watch}
+	if err := f.resume(t.Context()); err != nil || f.files.cursor != a.w.cursor || f.backups.base == nil {
+		t.Errorf("a follower continues at %q with the backup %v: %v", f.files.cursor, f.backups.base, err)
+	}
+	misroute()
+	if ranges, err := a.archive().Verify(t.Context(), true, quiet); err != nil || len(ranges) != 1 || ranges[0].From > early.Time {
+		t.Errorf("the moments are %v, %v; want those from %s on", ranges, err, show(early.Time))
+	}
+}

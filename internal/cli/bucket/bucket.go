@@ -13,7 +13,7 @@ import (
 )
 
 var (
-	// ErrAbsent is returned by Get if there is no such file.
+	// ErrAbsent is returned by Get if there is no such file. Callers delete backups because of it, so it needs proof.
 	ErrAbsent = errors.New("the file is missing")
 	// ErrCold is returned by Get for a file that the provider has moved to storage from which it cannot be read.
 	ErrCold = errors.New("the file is in cold storage, such as Glacier: have the provider restore it")

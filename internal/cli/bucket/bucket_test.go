@@ -93,3 +93,12 @@ func TestDir(t *testing.T) {
 		t.Errorf("after the deletion: %v, %v, %v", names, err, absent)
 	}
 }
+
+// --keep deletes a backup whose manifest is absent. A file that its folder lists is not, even if it cannot be opened.
+func TestAListedFileIsNotAbsent(t *testing.T) {
+	d := Dir(t.TempDir())
+	must(t, os.Symlink("unmounted", d.Path("file")))
+	if _, err := d.Get(t.Context(), "file", 4); err == nil || errors.Is(err, ErrAbsent) {
+		t.Errorf("the error is %v", err)
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -67,10 +68,15 @@ func syncDir(dir string) error {
 }
 
 // Get implements Bucket.
-func (d Dir) Get(_ context.Context, name string, limit int64) ([]byte, error) {
+func (d Dir) Get(ctx context.Context, name string, limit int64) ([]byte, error) {
 	f, err := os.Open(d.Path(name))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, ErrAbsent
+	if errors.Is(err, fs.ErrNotExist) { // the directory may be a mount of remote storage, so only a listing proves that
+		folder, file := path.Split(name)
+		names, unlisted := d.List(ctx, folder)
+		if errors.Is(unlisted, fs.ErrNotExist) || unlisted == nil && !slices.Contains(names, file) {
+			return nil, ErrAbsent
+		}
+		f, err = os.Open(d.Path(name)) // it may have appeared meanwhile
 	}
 	if err != nil {
 		return nil, err

@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/url"
 	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -29,9 +30,9 @@ type s3 struct {
 const (
 	// s3Timeout bounds the transfer of one file, with all retries.
 	s3Timeout = 10 * time.Minute
-	// maxReads bounds how often a reply that is cut off is requested. The pause between two requests begins with readPause, and doubles.
-	maxReads  = 10
-	readPause = 50 * time.Millisecond
+	// maxTries bounds how often a request is made whose reply is cut off or wrong. The pause between two begins with firstPause, and doubles.
+	maxTries   = 10
+	firstPause = 50 * time.Millisecond
 )
 
 // openS3 returns the bucket at bucket/prefix.
@@ -84,8 +85,6 @@ func (s *s3) Put(ctx context.Context, name string, data []byte) error {
 // explain turns the result of a request into an error of this package, if there is one for it.
 func (s *s3) explain(err error) error {
 	switch minio.ToErrorResponse(err).Code {
-	case minio.NoSuchKey:
-		return ErrAbsent
 	case minio.NotImplemented:
 		return fmt.Errorf("%w: %w", errors.ErrUnsupported, err)
 	case "InvalidObjectState":
@@ -94,21 +93,42 @@ func (s *s3) explain(err error) error {
 	return s.access.note(err)
 }
 
-// again repeats a read while its reply is cut off. The client repeats only the requests that fail before their reply begins.
-func again[T any](ctx context.Context, read func(context.Context) (T, error)) (T, error) {
+var errListed = errors.New("the storage lists the file, but answers 404 for it")
+
+// explainFor is like explain for a request that names a file. A gateway without a route answers 404 too, so only a listing proves that the
+// file is absent.
+func (s *s3) explainFor(ctx context.Context, name string, err error) error {
+	if minio.ToErrorResponse(err).Code != minio.NoSuchKey {
+		return s.explain(err)
+	}
+	folder, file := path.Split(name)
+	names, err := s.list(ctx, folder, "", false)
+	switch {
+	case err != nil:
+		return fmt.Errorf("the storage answers 404 for the file, and its folder cannot be listed: %w", err)
+	case slices.Contains(names, file):
+		return errListed
+	}
+	return ErrAbsent
+}
+
+// again repeats a request while its reply is cut off, or is a wrong 404. The client repeats only the requests that fail before their reply begins.
+func again[T any](ctx context.Context, request func(context.Context) (T, error)) (T, error) {
 	ctx, cancel := context.WithTimeout(ctx, s3Timeout)
 	defer cancel()
 	for n := 1; ; n++ {
-		result, err := read(ctx)
+		result, err := request(ctx)
 		switch {
-		case !isCut(err) || ctx.Err() != nil:
+		case !isCut(err) && !errors.Is(err, errListed) || ctx.Err() != nil:
 			return result, err
-		case n == maxReads:
+		case n == maxTries && isCut(err):
 			return result, fmt.Errorf("the storage has cut off its reply %d times: %w", n, err)
+		case n == maxTries:
+			return result, err
 		}
 		select {
 		case <-ctx.Done():
-		case <-time.After(readPause << (n - 1)):
+		case <-time.After(firstPause << (n - 1)):
 		}
 	}
 }
@@ -130,7 +150,7 @@ func (s *s3) Get(ctx context.Context, name string, limit int64) ([]byte, error) 
 
 func (s *s3) get(ctx context.Context, name string, limit int64) ([]byte, error) {
 	body, info, _, err := minio.Core{Client: s.client}.GetObject(ctx, s.bucket, s.key(name), minio.GetObjectOptions{})
-	if err := s.explain(err); err != nil {
+	if err := s.explainFor(ctx, name, err); err != nil {
 		return nil, err
 	}
 	defer body.Close()
@@ -170,9 +190,9 @@ func (s *s3) list(ctx context.Context, folder, after string, deep bool) (names [
 
 // Delete implements Bucket.
 func (s *s3) Delete(ctx context.Context, name string) error {
-	ctx, cancel := context.WithTimeout(ctx, s3Timeout)
-	defer cancel()
-	err := s.explain(s.client.RemoveObject(ctx, s.bucket, s.key(name), minio.RemoveObjectOptions{}))
+	_, err := again(ctx, func(ctx context.Context) (struct{}, error) {
+		return struct{}{}, s.explainFor(ctx, name, s.client.RemoveObject(ctx, s.bucket, s.key(name), minio.RemoveObjectOptions{}))
+	})
 	if errors.Is(err, ErrAbsent) { // Google's storage tells that, and AWS does not
 		return nil
 	}

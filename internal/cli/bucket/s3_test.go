@@ -44,6 +44,11 @@ func TestBothKindsOfBucket(t *testing.T) {
 			t.Errorf("%T beyond the limit: %v", b, err)
 		}
 		must(t, errors.Join(b.Delete(t.Context(), "top/1/z"), b.Delete(t.Context(), "top/1/z")))
+		for _, name := range []string{"top/1/z", "top/2/b", "top/note", "none"} {
+			if _, err := b.Get(t.Context(), name, 4); !errors.Is(err, ErrAbsent) {
+				t.Errorf("%T has %s: %v", b, name, err)
+			}
+		}
 	}
 }
 

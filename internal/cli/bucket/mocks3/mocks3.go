@@ -44,6 +44,7 @@ type Server struct {
 	sorted   []string             // guarded by mu; the names, or nil after a change
 	requests []Request            // guarded by mu
 	refuse   func(Request) string // guarded by mu
+	misroute func(Request) bool   // guarded by mu
 	delay    time.Duration        // guarded by mu
 }
 
@@ -76,6 +77,13 @@ func (s *Server) Refuse(code func(Request) string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.refuse = code
+}
+
+// Misroute makes the server answer the requests that a function chooses with "404 page not found", like a gateway without a route. nil ends that.
+func (s *Server) Misroute(chooses func(Request) bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.misroute = chooses
 }
 
 // Delay sets the time that each request takes.
@@ -126,6 +134,8 @@ func (s *Server) answer(r *http.Request, data []byte) (status int, body []byte) 
 	s.requests = append(s.requests, q)
 	file, exists := s.files[q.Name]
 	switch {
+	case s.misroute != nil && s.misroute(q):
+		return http.StatusNotFound, []byte("404 page not found\n")
 	case s.refuse != nil && s.refuse(q) != "":
 		return http.StatusForbidden, failure(s.refuse(q))
 	case q.Method == "LIST":
