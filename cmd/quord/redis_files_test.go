@@ -228,6 +228,29 @@ func TestAnArchiveOverTheVolume(t *testing.T) {
 	f.serve(redisServer+"--dir data", "old", "GET k")
 }
 
+// Release 0.7.0 took a new manifest of its store for a copy. It stopped without a save, and left the file of the next run, which refused
+// every start. doc/upgrading.md says to start the new binary with the same directory and settings.
+func TestANodeThatHasSuspectedACopyStartsAgain(t *testing.T) {
+	f := newFixture(t)
+	f.serve(redisServer, "OK", "SET saved 1")
+	n := f.start(redisServer)
+	f.want("OK", "SET unsaved 2")
+	f.kill(n)
+	runs, err := fs.Glob(os.DirFS(f.dir), "quord-node/run-*")
+	f.must(err)
+	var number uint64
+	var key string
+	_, err = fmt.Sscanf(runs[0], "quord-node/run-%d-%s", &number, &key)
+	f.must(err)
+	f.write(fmt.Sprintf("quord-node/run-%d-%s", number+1, key), "")
+	for _, warns := range []bool{true, false} {
+		f.serve(redisServer, "2", "EXISTS saved unsaved")
+		if strings.Contains(f.read(f.log), "a copy") != warns {
+			t.Errorf("only the first start should tell what has happened:\n%s", f.read(f.log))
+		}
+	}
+}
+
 // A stop saves if somebody has removed the file of the latest save, in the same run or before it.
 func TestAStopReplacesAMissingFile(t *testing.T) {
 	f := newFixture(t)

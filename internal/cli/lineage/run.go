@@ -12,8 +12,19 @@ type Run struct {
 	Key string
 }
 
-// maxEarlier bounds Record.Earlier.
-const maxEarlier = 1000
+const (
+	// maxEarlier bounds Record.Earlier.
+	maxEarlier = 1000
+	// runStep is the least distance between two runs. It leaves out the number of Suspected.
+	runStep = 2
+)
+
+// Later returns a run that the record does not know. Its file tells the next start that a copy was put over the running node.
+func (r *Record) Later() Run { return Run{r.Run + runStep, r.Key.Digest} }
+
+// Suspected returns the run that release 0.7.0 has left in the place of Later. It proves nothing, because that release also took a new
+// manifest of its own store for a copy.
+func (r *Record) Suspected() Run { return Run{r.Run + 1, r.Key.Digest} }
 
 // NextRun begins a run after the runs that have files. Its number is at least the time, so it differs from those of the runs that a restore
 // has undone, and that other copies still have.
@@ -24,7 +35,7 @@ func (r *Record) NextRun(present []Run, unixMilli uint64) Run {
 	}
 	slices.Sort(earlier)
 	earlier = slices.Compact(earlier)
-	r.Earlier, r.Run = earlier[max(len(earlier)-maxEarlier, 0):], max(earlier[len(earlier)-1]+1, unixMilli)
+	r.Earlier, r.Run = earlier[max(len(earlier)-maxEarlier, 0):], max(earlier[len(earlier)-1]+runStep, unixMilli)
 	return Run{r.Run, r.Key.Digest}
 }
 
@@ -33,6 +44,7 @@ func (r *Record) NextRun(present []Run, unixMilli uint64) Run {
 func (r *Record) IsOverlaid(present []Run) bool {
 	return slices.ContainsFunc(present, func(run Run) bool {
 		forgotten := len(r.Earlier) == maxEarlier && run.Number < r.Earlier[0]
-		return run.Key != r.Key.Digest || run.Number != r.Run && !forgotten && !slices.Contains(r.Earlier, run.Number)
+		known := run.Number == r.Run || run == r.Suspected() || forgotten || slices.Contains(r.Earlier, run.Number)
+		return run.Key != r.Key.Digest || !known
 	})
 }

@@ -40,8 +40,9 @@ type Dir struct {
 	source  string   // the file to import, or ""
 	listing string   // the files of Redis when source was chosen
 	ignored []string // the files that this start has been told to do without
-	// overlaid is set if a copy was put over the directory, and prepared when Prepare has succeeded.
-	overlaid, prepared bool
+	// overlaid is set if a copy was put over the directory, and suspected if it has the file of lineage.Record.Suspected.
+	overlaid, suspected bool
+	prepared            bool // Prepare has succeeded
 
 	lineage lineage.Record
 	// ownRuns had files, and ownLineage was the stored record, after the latest change by this process.

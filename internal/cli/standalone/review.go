@@ -68,8 +68,9 @@ func (d *Dir) decide() (lineage.View, lineage.Verdict, error) {
 // review carries out the verdict for an existing node. It reports whether it has moved the node away, for a new import.
 func (d *Dir) review() (retired bool, _ error) {
 	v, verdict, err := d.decide()
-	d.overlaid = d.lineage.IsOverlaid(d.runs())
-	if err == nil && d.overlaid { // the mark is that of the copy, and the store may have later writes
+	runs := d.runs()
+	d.overlaid, d.suspected = d.lineage.IsOverlaid(runs), slices.Contains(runs, d.lineage.Suspected())
+	if err == nil && (d.overlaid || d.suspected) { // the mark is that of the copy, and the store may have later writes
 		err = d.writes.set(lineage.Written)
 	}
 	switch {
@@ -134,6 +135,9 @@ func (d *Dir) checkNewFiles(nodeIsEmpty func() bool, log *slog.Logger) error {
 	if d.overlaid {
 		log.Warn("a copy may have been put over the node's directory, and the node may then serve later or mixed data: "+
 			"to restore a copy, remove that directory first", "dir", d.Path)
+	} else if d.suspected {
+		log.Warn("release 0.7.0 has stopped this node because it suspected a copy over its directory. "+
+			"Unless you have put one there, that was a mistake, and the node has all its data", "dir", d.Path)
 	}
 	v := d.look()
 	d.lineage.Notice(v)

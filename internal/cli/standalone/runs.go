@@ -63,8 +63,7 @@ func (d *Dir) noticeOverlay() bool {
 
 // markOverlay adds the file of a run that no record knows.
 func (d *Dir) markOverlay() {
-	later := lineage.Run{Number: d.lineage.Run + 1, Key: d.lineage.Key.Digest}
-	_ = os.WriteFile(d.runPath(later), nil, 0o600) // without it, the copy is left to the checks of the store
+	_ = os.WriteFile(d.runPath(d.lineage.Later()), nil, 0o600) // without it, the copy is left to the checks of the store
 }
 
 // Stopped records that the node has stopped with an error or nil, so that a copy from its run differs from the directory. If a copy has

@@ -79,6 +79,10 @@ const (
 	// tablesPerCheckpoint is the number of tables that a full checkpoint is divided into.
 	tablesPerCheckpoint = 16
 	minTableBytes       = 2 << 20
+	// Pebble begins a new manifest at maxManifestBytes, because Open needs memory for every table that the manifest has ever named. Small
+	// checkpoints stand for little memory or a small disk, so they lower that size.
+	maxManifestBytes       = 4 << 20
+	manifestsPerCheckpoint = 4
 )
 
 // Validate returns an error that names the invalid setting and the allowed values.
@@ -151,6 +155,7 @@ func (c *Config) pebbleOptions(s *Store) *pebble.Options {
 		EventListener:               s.listener(),
 		MemTableSize:                uint64(c.MemTableBytes),
 		MemTableStopWritesThreshold: memTables,
+		MaxManifestFileSize:         min(maxManifestBytes, c.CheckpointBytes/manifestsPerCheckpoint),
 		MaxOpenFiles:                c.OpenTables,
 		L0CompactionThreshold:       2 * checkpointsPerCompaction, // Pebble counts each sublevel twice
 		L0StopWritesThreshold:       1000,

@@ -34,9 +34,6 @@ func (s *Store) openDirIdentity() (err error) {
 		s.dirIdentity.fd = int(s.dirIdentity.file.Fd())
 		s.dirIdentity.info, err = s.dirIdentity.file.Stat()
 	}
-	if err == nil {
-		err = s.manifests.adopt(s.cfg.Dir)
-	}
 	return err
 }
 

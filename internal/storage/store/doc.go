@@ -54,7 +54,7 @@
 //	BALLAST     reserved disk space, which is freed when the disk is full; see ballast.go. Its name is BALLAST.new until
 //	            the space is allocated
 //	FORMAT.new  the same as FORMAT, during the first Open
-//	STAMP       tells an open store that a copy was put over it (stamp.go). It may be missing, and Open ignores it
+//	STAMP       tells an open store that a copy was put over it (stamp.go). It may be missing
 //	journal/    the journal: package journal
 //	N.blob      long values of Pebble's tables, after SeparateValues (separation.go)
 //	N.parity    restores a damaged sector of the table N.sst (vital.go). It may be missing, and earlier releases ignore it:

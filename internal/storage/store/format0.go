@@ -19,6 +19,9 @@ func (s *Store) refuseFormat0() error {
 	if readFormat(s.bareFS, s.bareFS.PathJoin(s.cfg.Dir, FormatFile)) != nil {
 		return nil // the directory is new, or checkFormat refuses it
 	}
+	if _, err := s.bareFS.Stat(s.bareFS.PathJoin(s.cfg.Dir, stampFile)); err == nil {
+		return nil // format 0 has no stamp, and to open Pebble would replay its manifest once more
+	}
 	old := false
 	// If this fails, the ordinary Open meets the same problem, and explains it.
 	_ = guard(func() error {

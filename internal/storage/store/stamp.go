@@ -39,7 +39,7 @@ type stamp struct {
 	renewals int64
 }
 
-// replaced reports whether the file has lost its text. If in doubt, it returns false.
+// replaced reports whether the file has another text. A missing file proves no copy, and the next renewal creates it again.
 func (m *stamp) replaced(dir string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -48,7 +48,7 @@ func (m *stamp) replaced(dir string) bool {
 	}
 	f, err := os.Open(filepath.Join(dir, stampFile))
 	if err != nil {
-		return errors.Is(err, os.ErrNotExist)
+		return false
 	}
 	defer f.Close() // read only
 	found, err := io.ReadAll(io.LimitReader(f, int64(len(m.text))))
@@ -57,7 +57,7 @@ func (m *stamp) replaced(dir string) bool {
 
 // checkStamp makes the store fail if a copy was put over its directory.
 func (s *Store) checkStamp() {
-	if s.Err() == nil && s.dirIdentity.file != nil && (s.stamp.replaced(s.cfg.Dir) || s.manifests.foreign(s.cfg.Dir)) {
+	if s.Err() == nil && s.dirIdentity.file != nil && s.stamp.replaced(s.cfg.Dir) {
 		_ = s.fail("check the directory", ErrOverlaid) // Err has it
 	}
 }

@@ -1,6 +1,7 @@
 package store_test
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -9,10 +10,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/quorddb/quord/internal/base/seed"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -120,7 +118,7 @@ func (c *counter) reopen(t *testing.T, cfg store.Config) {
 
 func TestACopyOverAnOpenStore(t *testing.T) {
 	for _, inPlace := range []bool{false, true} {
-		for _, change := range []string{"none", "a Write", "a checkpoint", "no stamp"} {
+		for _, change := range []string{"none", "a Write", "a checkpoint"} {
 			c, cfg := openCounter(t)
 			if err := c.CheckDir(); err != nil {
 				t.Fatal(err)
@@ -143,11 +141,6 @@ func TestACopyOverAnOpenStore(t *testing.T) {
 				a = archive(t, cfg.Dir) // the store may have prepared a file
 			}
 			a.unpack(t, cfg.Dir, inPlace)
-			if change == "no stamp" { // rsync --delete with the copy of an earlier release
-				if err := os.Remove(filepath.Join(cfg.Dir, "STAMP")); err != nil {
-					t.Fatal(err)
-				}
-			}
 			notice := c.CheckDir
 			if inPlace {
 				notice = c.Close
@@ -177,81 +170,42 @@ func TestACopyOfOnlyTheFilesWithAnotherLength(t *testing.T) {
 	}
 }
 
-// Such a copy has no stamp. It may arrive before the first check.
-func TestACopyOfAnEarlierReleaseOverAnOpenStore(t *testing.T) {
+// Pebble begins a new manifest from time to time. That must neither look like a copy, nor let the manifests pile up.
+func TestManifestsStayShortAndAreNoCopy(t *testing.T) {
 	c, cfg := openCounter(t)
-	a := archive(t, cfg.Dir)
-	c.count(t, 3)
-	c.reopen(t, cfg)
-	a.unpack(t, cfg.Dir, true)
-	if err := c.CheckDir(); !errors.Is(err, store.ErrOverlaid) {
-		t.Errorf("got %v", err)
-	}
-}
-
-// A new node is started, and the backup of an earlier release is put over it. Without restarts, both have the same names.
-func TestACopyOfAnotherStoreOverAnOpenStore(t *testing.T) {
-	for _, restarts := range []int{0, 3} {
-		for _, checkpointAfter := range []bool{false, true} {
-			other, cfg := openCounter(t)
-			for i := 0; ; i++ {
-				other.count(t, 7)
-				if err := other.Checkpoint(); err != nil {
-					t.Fatal(err)
-				}
-				if i == restarts {
-					break
-				}
-				other.reopen(t, cfg)
-			}
-			a := archive(t, cfg.Dir)
-			c, cfg := openCounter(t)
-			if err := errors.Join(c.Checkpoint(), c.CheckDir()); err != nil {
-				t.Fatal(err)
-			}
-			time.Sleep(20 * time.Millisecond) // the clock of file systems is coarse
-			if a.unpack(t, cfg.Dir, true); checkpointAfter {
-				c.count(t, 1)
-				if err := c.Checkpoint(); err != nil {
-					t.Fatal(err)
-				}
-			}
-			if err := c.CheckDir(); !errors.Is(err, store.ErrOverlaid) {
-				t.Errorf("%d restarts, checkpoint: %t: got %v", restarts, checkpointAfter, err)
+	seen, longest := map[string]bool{}, int64(0)
+	for round := range 60 {
+		// The manifest has the first and the last key of each table.
+		apply(t, c.Store, kv.Write{State: []kv.Op{{Kind: kv.Set, Key: bytes.Repeat([]byte("z"), 4000)}}})
+		c.count(t, 1)
+		if err := errors.Join(c.Checkpoint(), c.CheckDir()); err != nil {
+			t.Fatalf("round %d: %v", round, err)
+		}
+		for _, name := range glob(t, cfg.Dir, "MANIFEST-*") {
+			if info, err := os.Stat(name); err == nil { // Pebble removes old ones meanwhile
+				seen[name], longest = true, max(longest, info.Size())
 			}
 		}
 	}
-}
-
-// The manifests of two stores without a checkpoint differ only in the second of their creation.
-func TestACopyOfANewStoreOverAnotherOne(t *testing.T) {
-	_, cfg := openCounter(t)
-	a := archive(t, cfg.Dir)
-	time.Sleep(1100 * time.Millisecond)
-	c, cfg := openCounter(t)
-	a.unpack(t, cfg.Dir, true)
-	if err := c.CheckDir(); !errors.Is(err, store.ErrOverlaid) {
-		t.Errorf("got %v", err)
+	if len(seen) < 6 || longest > 2*cfg.CheckpointBytes {
+		t.Errorf("the store has had %d manifests, and the longest has %d bytes", len(seen), longest)
+	}
+	if c.reopen(t, cfg); moment(t, c.Store) != c.n {
+		t.Errorf("the store has Write %d of %d", moment(t, c.Store), c.n)
 	}
 }
 
-// Each run replaces the manifest and its marker while the checks go on.
-func TestOwnManifestsAreNoCopy(t *testing.T) {
+// A cleaner of old files may remove the stamp, and other programs may leave files in the directory.
+func TestOtherChangesOfTheDirectoryAreNoCopy(t *testing.T) {
 	c, cfg := openCounter(t)
-	for range 10 {
-		c.reopen(t, cfg)
-		var done atomic.Bool
-		var checks sync.WaitGroup
-		checks.Go(func() {
-			for !done.Load() && c.CheckDir() == nil {
-			}
-		})
-		c.count(t, 4)
-		err := errors.Join(c.Checkpoint(), c.Checkpoint())
-		done.Store(true)
-		if checks.Wait(); errors.Join(err, c.CheckDir()) != nil {
-			t.Fatal(err, c.CheckDir())
-		}
+	stamp := filepath.Join(cfg.Dir, "STAMP")
+	err := errors.Join(c.CheckDir(), os.Remove(stamp), os.WriteFile(filepath.Join(cfg.Dir, "marker.txt"), nil, 0o600), c.CheckDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.count(t, 1)
+	if err := c.CheckDir(); err != nil || len(glob(t, cfg.Dir, "STAMP")) != 1 {
+		t.Errorf("want a new stamp: %v", err)
 	}
 }
 

@@ -88,11 +88,7 @@ func (fs watchedFS) Remove(name string) error {
 	if isDataFile(name) && fs.store.cfg.Vital != "" {
 		_ = fs.FS.Remove(parityName(name)) // there may be none, and the next Open removes leftover files
 	}
-	err := fs.FS.Remove(name)
-	if err == nil {
-		fs.store.manifests.markers.Delete(fs.PathBase(name))
-	}
-	return err
+	return fs.FS.Remove(name)
 }
 
 // Link implements vfs.FS. Pebble links the tables that it ingests, and removes their old names.

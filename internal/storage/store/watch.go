@@ -33,7 +33,6 @@ func (fs watchedFS) Create(name string, category vfs.DiskWriteCategory) (vfs.Fil
 		if err := fs.syncDir(fs.PathDir(name)); err != nil {
 			return nil, err
 		}
-		fs.store.manifests.markers.Store(fs.PathBase(name), true)
 	}
 	if category == rewriteCategory {
 		if err := fs.store.admitRewrite(); err != nil {
@@ -118,19 +117,12 @@ type watchedFile struct {
 
 func (f watchedFile) Write(p []byte) (int, error) {
 	defer f.fs.store.stamp.appends.Add(1)
-	var sample *written
-	if strings.HasPrefix(f.fs.PathBase(f.name), manifestPrefix) {
-		sample = f.fs.store.manifests.next(f.name, p) // first, because a Write may change p
-	}
 	n := 0
 	_, err := retryIfFull(f.fs.store, func() (int, error) {
 		m, err := f.File.Write(p[n:])
 		n += m
 		return n, err
 	})
-	if sample != nil && err == nil {
-		f.fs.store.manifests.latest.Store(sample)
-	}
 	f.fs.report("write", f.name, err)
 	return n, err
 }
