@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/serving/pipeline"
 )
 
@@ -122,7 +123,7 @@ func (c *Call) submit(commands []request.Command) {
 		c.direct = true
 		for i, value := range r.Values {
 			if value != nil {
-				r.Replies[i] = slices.Concat(r.Replies[i], value, []byte("\r\n"))
+				r.Replies[i] = resp.AppendBulk(nil, value)
 			}
 		}
 		c.Ended(r)

@@ -247,7 +247,7 @@ func (n *fakeNode) TryRead(at time.Duration, r *request.Request) bool {
 	}
 	for i, c := range n.first(r) {
 		if n.lend {
-			v := &lendingView{View: n.view(r.Tablet)}
+			v := &lendingView{View: n.view(r.Tablet), lends: c.Spec.Lends}
 			r.Replies = append(r.Replies, command.Evaluate(v, c.Spec, c.Args, replyBuffer(r, i)))
 			r.Values = append(r.Values, v.lent)
 			continue
@@ -263,10 +263,16 @@ func (n *fakeNode) TryRead(at time.Duration, r *request.Request) bool {
 // lendingView is a eval.Lender.
 type lendingView struct {
 	*memview.View
-	lent []byte
+	lends bool
+	lent  []byte
 }
 
-func (v *lendingView) Lend(value []byte) bool { v.lent = value; return true }
+func (v *lendingView) Lend(value []byte) bool {
+	if v.lends {
+		v.lent = value
+	}
+	return v.lends
+}
 
 // first returns the commands of a request that are executed.
 func (n *fakeNode) first(r *request.Request) []request.Command {

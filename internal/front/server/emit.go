@@ -50,19 +50,18 @@ func (c *session) emit(b *batch, start time.Time) error {
 		if bytes := int(k.size) + len(reply) + len(value); c.costs.Picks(int64(bytes) + int64(k.work)) {
 			c.countCost(k, bytes)
 		}
-		if k.partlyMuted {
-			if err := c.putUnmuted(b, k, reply); err != nil {
-				return c.abandon(b.calls[i+1:], &counting, err)
-			}
-		} else if !k.muted {
-			if err := c.put(b, reply, k.entry.listsKeys); err != nil {
-				return c.abandon(b.calls[i+1:], &counting, err)
-			}
-			if value != nil {
-				if err := c.putValue(b, value); err != nil {
-					return c.abandon(b.calls[i+1:], &counting, err)
-				}
-			}
+		var err error
+		switch {
+		case k.partlyMuted:
+			err = c.putUnmuted(b, k, reply)
+		case k.muted:
+		case value != nil:
+			err = c.putValue(b, value)
+		default:
+			err = c.put(b, reply, k.entry.listsKeys)
+		}
+		if err != nil {
+			return c.abandon(b.calls[i+1:], &counting, err)
 		}
 		if len(reply) > pipeline.LongReply || value != nil || len(b.merged) > 0 {
 			b.drop(k)
@@ -91,7 +90,7 @@ func (c *session) abandon(calls []call, counting *callCount, err error) error {
 	return c.trail.abandoned(calls, err)
 }
 
-// replyOf returns the reply to a call as RESP3, and the value that follows it, if any. It executes the call first if that
+// replyOf returns the reply to a call as RESP3. If value is not nil, the reply is that bulk string instead. It executes the call first if that
 // is still to be done.
 func (c *session) replyOf(b *batch, k *call) (reply, value []byte) {
 	switch k.kind {
@@ -202,8 +201,9 @@ func sameInRESP2(reply []byte) bool {
 	return len(reply) > 0 && (reply[0] == '$' || reply[0] == '+' || reply[0] == ':' || reply[0] == '-')
 }
 
-// putValue writes a value of the store, which follows its header, without a copy.
+// putValue writes a value of the store as a bulk string, without a copy. It builds the header itself, so the reply is always complete.
 func (c *session) putValue(b *batch, value []byte) error {
+	b.out = resp.AppendBulkHeader(b.out, len(value))
 	rest := c.writeTogether([3][]byte{b.out, value, crlf})
 	for _, part := range rest[:2] {
 		if err := c.write(part); err != nil {

@@ -12,7 +12,7 @@ var ownCommands = []eval.Spec{
 		Since: "0.1.0", Complexity: eval.Constant,
 		Arity: -2, Flags: eval.ReadOnly | eval.Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RO access", AnswersOption: 2,
 		Arguments: []eval.Argument{eval.KeyArg, eval.Optional(eval.After("R", eval.Argument{Name: "replicas", Type: "integer"}))},
-		Scope:     eval.OneRecord, WholeStrings: true, Eval: evalQuordGet,
+		Scope:     eval.OneRecord, WholeStrings: true, Lends: true, Eval: evalQuordGet,
 	},
 	{
 		Name: "quord.put", Summary: "Stores a value at a key, on W replicas if that is given.",

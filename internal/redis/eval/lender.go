@@ -10,8 +10,8 @@ const LongValue = 64 << 10
 
 // Lender is a View that can send a long value without copying it into the reply.
 type Lender interface {
-	// Lend reports whether the View will send value and CRLF after the reply under construction, which ends with the
-	// header of value.
+	// Lend reports whether the View takes value as the whole reply to a client's command. It does so only for a command with
+	// Spec.Lends, and never within a transaction or a script.
 	Lend(value []byte) bool
 }
 
@@ -21,7 +21,7 @@ type Sharer interface {
 	Share(key []byte, r record.Record, read func() []byte) []byte
 }
 
-// AppendLong appends a bulk string at the end of the reply. It lends a long value if the View is a Lender.
+// AppendLong appends a bulk string that is the whole reply to a command. If the View takes a long value, only its header is appended.
 func AppendLong(v View, out, value []byte) []byte {
 	if len(value) >= LongValue {
 		if l, can := v.(Lender); can && l.Lend(value) {

@@ -63,6 +63,8 @@ type Spec struct {
 	Eval  Func
 	// Copies is set if a reply holds copies of whole values, which may be long.
 	Copies bool
+	// Lends is set if the whole reply may be one long value, which the command passes to AppendLong.
+	Lends bool
 	// WholeStrings is set if the command reads all of the strings at its keys.
 	WholeStrings bool
 	// Replaces, if not nil, reports whether the command stores its keys without looking at them. Only speed depends on it.

@@ -67,7 +67,7 @@ type Request struct {
 	// Replies holds one reply per command as RESP3 bytes, for at least the first command. It is valid if Failure is
 	// nil.
 	Replies [][]byte
-	// Values avoids copying long values: if Values[i] is not nil, the reply is Replies[i], then Values[i], then CRLF.
+	// Values avoids copying long values: if Values[i] is not nil, the reply is that bulk string, and Replies[i] has only its header.
 	// Values may be shorter than Replies. The values are read-only.
 	Values [][]byte
 	// ByQuorum is set if several replicas have answered the read, and not the leader.

@@ -21,7 +21,8 @@ type readView struct {
 	r       *ReadContext
 	expired KeyList
 	err     error
-	lent    []byte // a value in the store's memory that follows the reply
+	lent    []byte // a value in the store's memory that is the reply
+	lends   bool   // the command of the client, and not one within it, has eval.Spec.Lends
 	copies  bool   // the command would copy the values that it reads
 
 	expiredVersion uint64 // of the latest expired record that Get has found
@@ -63,12 +64,17 @@ func (v *readView) fail(err error) {
 	panic(err)
 }
 
-// Lend implements eval.Lender.
+// Lend implements eval.Lender. A transaction or a script would have to copy the value, which a session leaves to the worker.
 func (v *readView) Lend(value []byte) bool {
-	if v.r.Lend {
-		v.lent = value
+	if !v.r.Lend {
+		return false
 	}
-	return v.r.Lend
+	if !v.lends {
+		v.r.Long = true
+		v.fail(errLong)
+	}
+	v.lent = value
+	return true
 }
 
 // Select implements eval.View.

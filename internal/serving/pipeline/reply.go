@@ -16,8 +16,8 @@ const CrossSlot = "CROSSSLOT Keys in request don't hash to the same slot"
 // Divided reports whether a command has parts in several tablets.
 func (p *Plan) Divided(c Call) bool { return p.calls[c].divided != nil || p.calls[c].spread }
 
-// Answer returns a tablet's reply to a command as RESP3, without a copy. If value is not nil, it follows the reply, and
-// then CRLF. Answer returns nil if the command still waits, has failed, or is divided.
+// Answer returns a tablet's reply to a command as RESP3, without a copy. If value is not nil, the reply is that bulk
+// string instead. Answer returns nil if the command still waits, has failed, or is divided.
 func (p *Plan) Answer(c Call) (reply, value []byte) {
 	k := &p.calls[c]
 	if k.divided != nil || k.at >= len(k.run.answers) {
@@ -39,11 +39,10 @@ func (p *Plan) AppendReply(out []byte, c Call) []byte {
 	if failure != nil {
 		return p.AppendFailure(out, resp.AppendError(nil, failure.Error()))
 	}
-	out = append(out, reply...)
 	if value := k.value(); value != nil {
-		out = append(append(out, value...), "\r\n"...)
+		return resp.AppendBulk(out, value)
 	}
-	return out
+	return append(out, reply...)
 }
 
 // Gathered returns the size of the values that a divided MGET or transaction has received so far, in bytes. It is 0 for other commands.
@@ -93,7 +92,7 @@ func (p place) reply() ([]byte, *request.Failure) {
 	return nil, f
 }
 
-// value returns the value that follows the reply, or nil if the reply is complete.
+// value returns the bulk string that stands for the reply, or nil if the reply is complete.
 func (p place) value() []byte {
 	if p.at < len(p.run.values) {
 		return p.run.values[p.at]

@@ -16,7 +16,7 @@ type Run struct {
 	request     request.Request // the current request: the commands without a reply so far
 	commands    []request.Command
 	answers     [][]byte // replies to the first commands
-	values      [][]byte // if not nil, the value that follows the reply; see request.Request
+	values      [][]byte // if not nil, the bulk string that stands for the reply; see request.Request
 	wave, bytes int
 
 	cuts []int // the positions of the first commands of the requests, but for the first one

@@ -34,7 +34,7 @@ var hashCommands = []eval.Spec{
 	{
 		Name: "hget", Summary: "Returns the value of a field of a hash.", Since: "2.0.0", Complexity: eval.Constant,
 		Arity: 3, Flags: eval.ReadOnly | eval.Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RO access",
-		Arguments: []eval.Argument{eval.KeyArg, eval.FieldArg}, Scope: eval.OneRecord, Eval: onHash(evalHGet),
+		Arguments: []eval.Argument{eval.KeyArg, eval.FieldArg}, Scope: eval.OneRecord, Lends: true, Eval: onHash(evalHGet),
 	},
 	{
 		Name: "hmget", Summary: "Returns the values of fields of a hash.", Since: "2.0.0", Complexity: perField,

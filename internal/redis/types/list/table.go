@@ -65,7 +65,7 @@ var listCommands = []eval.Spec{
 	{
 		Name: "lindex", Summary: "Returns the element of a list at an index.", Since: "1.0.0", Complexity: "O(log(N)) where N is the length of the list.",
 		Arity: 3, Flags: eval.ReadOnly, First: 1, Last: 1, Step: 1, KeyFlags: "RO access",
-		Arguments: []eval.Argument{eval.KeyArg, indexArg}, Scope: eval.OneRecord, Eval: onList(evalLIndex),
+		Arguments: []eval.Argument{eval.KeyArg, indexArg}, Scope: eval.OneRecord, Lends: true, Eval: onList(evalLIndex),
 	},
 	{
 		Name: "lset", Summary: "Replaces the element of a list at an index.", Since: "1.0.0", Complexity: "O(log(N)) where N is the length of the list.",

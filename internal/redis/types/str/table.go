@@ -29,7 +29,7 @@ var stringCommands = []eval.Spec{
 	{
 		Name: "get", Summary: "Returns the string at a key.", Since: "1.0.0", Complexity: eval.Constant,
 		Arity: 2, Flags: eval.ReadOnly | eval.Fast, First: 1, Last: 1, Step: 1, KeyFlags: "RO access",
-		Arguments: []eval.Argument{eval.KeyArg}, Scope: eval.OneRecord, WholeStrings: true, Eval: Get,
+		Arguments: []eval.Argument{eval.KeyArg}, Scope: eval.OneRecord, WholeStrings: true, Lends: true, Eval: Get,
 	},
 	{
 		Name: "set", Summary: "Stores a string at a key, with conditions and an expiry if wanted.",
@@ -126,14 +126,14 @@ var stringCommands = []eval.Spec{
 		Name: "getrange", Summary: "Returns a part of the string at a key.", Since: "2.4.0", Complexity: perByte,
 		Arity: 4, Flags: eval.ReadOnly, First: 1, Last: 1, Step: 1, KeyFlags: "RO access",
 		Arguments: []eval.Argument{eval.KeyArg, {Name: "start", Type: "integer"}, {Name: "end", Type: "integer"}},
-		Scope:     eval.OneRecord, Eval: evalGetRange,
+		Scope:     eval.OneRecord, Lends: true, Eval: evalGetRange,
 	},
 	{
 		Name: "substr", Summary: "Returns a part of the string at a key.", Since: "1.0.0", Complexity: perByte,
 		ReplacedBy: "`GETRANGE`", DeprecatedSince: "2.0.0",
 		Arity: 4, Flags: eval.ReadOnly, First: 1, Last: 1, Step: 1, KeyFlags: "RO access",
 		Arguments: []eval.Argument{eval.KeyArg, {Name: "start", Type: "integer"}, {Name: "end", Type: "integer"}},
-		Scope:     eval.OneRecord, Eval: evalGetRange,
+		Scope:     eval.OneRecord, Lends: true, Eval: evalGetRange,
 	},
 	{
 		Name: "setrange", Summary: "Overwrites a part of the string at a key.", Since: "2.2.0", Complexity: perByte,
