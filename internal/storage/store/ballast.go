@@ -36,7 +36,7 @@ func (s *Store) DiskSpace() (free, total uint64, err error) {
 	defer s.reads.leave()
 	usage, err := s.cfg.FS.GetDiskUsage(s.cfg.Dir)
 	if err != nil && !errors.Is(err, vfs.ErrUnsupported) {
-		return 0, 0, fmt.Errorf("store: measure the disk: %w", err)
+		return 0, 0, fmt.Errorf("store: %w", err)
 	}
 	s.space.room.set(usage.AvailBytes, usage.TotalBytes)
 	return usage.AvailBytes, usage.TotalBytes, nil

@@ -23,13 +23,13 @@ type fullDisk struct {
 	full *atomic.Bool
 }
 
-func newFullDisk() fullDisk {
+func newFullDisk(refusal syscall.Errno) fullDisk {
 	full := new(atomic.Bool)
 	return fullDisk{full: full, FS: errorfs.Wrap(powercut.New(), errorfs.InjectorFunc(func(op errorfs.Op) error {
 		switch op.Kind {
 		case errorfs.OpFileWrite, errorfs.OpFileWriteAt, errorfs.OpCreate, errorfs.OpRename, errorfs.OpReuseForWrite:
 			if full.Load() {
-				return syscall.ENOSPC
+				return refusal
 			}
 		}
 		return nil
@@ -51,10 +51,15 @@ func put(s *store.Store, key string) error {
 	return p.Wait()
 }
 
-// If another program fills the disk, a node with a ballast continues. Without one it stops, reports the cause, and has
+// If another program fills the disk or the quota, a node with a ballast continues. Without one it stops, reports the cause, and has
 // lost nothing.
 func TestFullDisk(t *testing.T) {
-	disk := newFullDisk()
+	for _, refusal := range []syscall.Errno{syscall.ENOSPC, syscall.EDQUOT} {
+		t.Run(refusal.Error(), func(t *testing.T) { testFullDisk(t, newFullDisk(refusal)) })
+	}
+}
+
+func testFullDisk(t *testing.T, disk fullDisk) {
 	cfg := store.Config{Dir: "data", FS: disk}
 	s, err := store.Open(cfg)
 	if err != nil {

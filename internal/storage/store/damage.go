@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// maxDamaged is the number of damaged tables at which the store fails, because the disk is probably broken.
+	// maxDamaged is the number of damaged tables at which the store fails: a disk that has destroyed so many cannot keep a repair either.
 	maxDamaged = 100
 	// statsRetryDelay is the delay before Pebble retries to read the statistics of an unreadable table.
 	statsRetryDelay = time.Minute
@@ -94,10 +94,13 @@ func (s *Store) damagedFile(path string, cause error) {
 }
 
 // backgroundError is called by Pebble when its background work fails. The store fails with it, except for damage to a
-// few tables, which the readers of those tables handle.
+// few tables, which the readers of those tables handle. Pebble can also do without knowing the free space.
 func (s *Store) backgroundError(err error) {
 	if errors.Is(err, errGaveUp) {
 		s.cfg.Logger.Debug("a compaction waits for room on the disk", "dir", s.cfg.Dir)
+		return
+	}
+	if errors.Is(err, errUnmeasured) { // DiskSpace reports it
 		return
 	}
 	damaged := pebble.IsCorruptionError(err) || errors.Is(err, kv.ErrCorrupt) // a table, or a blob file

@@ -8,6 +8,8 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -181,5 +183,60 @@ func TestValueThatLooksLikeAJournal(t *testing.T) {
 	}
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
+	}
+}
+
+// A node has gone on with a damaged table, which somebody then removes. Its keys count as damaged, and the others are served. A missing
+// table that no read has found damaged may belong to an incomplete copy, so the start names it.
+func TestARemovedTable(t *testing.T) {
+	const keys = 8000
+	cfg := store.Config{Dir: t.TempDir(), Vital: "a", MemTableBytes: 64 << 10, CheckpointBytes: 32 << 20}
+	s, err := store.Open(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	fillKeys(t, s, keys, 0)
+	if err := errors.Join(s.CompactAll(t.Context()), s.Close()); err != nil {
+		t.Fatal(err)
+	}
+	table := slices.Max(glob(t, cfg.Dir, "*.sst")) // the first one has the store's own keys
+	damaged := func() (n int) {
+		s, err := store.Open(cfg)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for i := 0; i < keys; i += 5 {
+			if _, err := s.Get(fmt.Appendf(nil, "key%06d", i)); errors.Is(err, kv.ErrCorrupt) {
+				n++
+			} else if err != nil {
+				t.Fatalf("key %d: %v", i, err)
+			}
+		}
+		if err := errors.Join(put(s, "new"), s.Close()); err != nil {
+			t.Fatal(err)
+		}
+		return n
+	}
+
+	if err := os.Rename(table, table+".away"); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := store.Open(cfg); !errors.Is(err, kv.ErrCorrupt) || !strings.Contains(err.Error(), table+" is missing") {
+		t.Errorf("without a mark, the start returns %v", err)
+	}
+	if err := os.Rename(table+".away", table); err != nil {
+		t.Fatal(err)
+	}
+	for _, at := range []int{100 << 10, 108 << 10} { // more than the parity covers
+		damage(t, table, at)
+	}
+	few := damaged()
+	if err := os.Remove(table); err != nil {
+		t.Fatal(err)
+	}
+	for range 2 {
+		if n := damaged(); few == 0 || n <= few || n == keys/5 {
+			t.Errorf("%d keys are damaged without the table, and %d with it", n, few)
+		}
 	}
 }

@@ -45,16 +45,19 @@ func (s *Store) listDataFiles() (files []dataFile, err error) {
 	if err := s.openPebble(toList); err != nil {
 		return nil, err
 	}
-	levels, err := s.db.SSTables()
-	for _, t := range slices.Concat(levels...) {
-		vital := slices.ContainsFunc(s.vitalRanges(), func(r pebble.KeyRange) bool { return overlaps(&t, r.Start, r.End) })
-		files = append(files, dataFile{path: s.tablePath(&t), size: int64(t.Size), vital: vital})
+	// Pebble's other list has no blob files, and fails if a table is missing. This one is safe while no compaction runs.
+	version := s.db.DebugCurrentVersion()
+	for _, level := range version.Levels {
+		for table := range level.All() {
+			t := pebble.SSTableInfo{TableInfo: table.TableInfo(), BackingSSTNum: table.TableBacking.DiskFileNum}
+			vital := slices.ContainsFunc(s.vitalRanges(), func(r pebble.KeyRange) bool { return overlaps(&t, r.Start, r.End) })
+			files = append(files, dataFile{path: s.tablePath(&t), size: int64(t.Size), vital: vital})
+		}
 	}
-	// Pebble has no other list of its blob files. This one is safe while no compaction runs.
-	for b := range s.db.DebugCurrentVersion().BlobFiles.All() {
+	for b := range version.BlobFiles.All() {
 		files = append(files, dataFile{path: s.blobPath(b.Physical.FileNum), size: int64(b.Physical.Size)})
 	}
-	if err = errors.Join(err, guard(s.db.Close)); err != nil {
+	if err := guard(s.db.Close); err != nil {
 		return nil, fmt.Errorf("list the tables: %w", err)
 	}
 	names, err := s.bareFS.List(s.cfg.Dir)

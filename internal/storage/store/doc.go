@@ -19,7 +19,7 @@
 //   - The derived parts of a Write are durable with the next checkpoint, which Close takes too. The journal gets them
 //     earlier only if another change needs them (kv.Derived).
 //   - Pebble never contains a Write that the journal has not synced: the journal is synced before each checkpoint.
-//   - After a failed sync, or an error of Pebble's background work, every later Apply and Wait fails with the first
+//   - After a failed sync, or a failed flush or compaction (damage.go), every later Apply and Wait fails with the first
 //     cause (Err, Config.OnFailure). Nothing is retried, because the state of the disk after a failed fsync is unknown.
 //     Only a write that finds the disk full, or is cut short, is repeated: whole, and with its sync.
 //     Reads still work, but may return writes that are lost after a restart, so the node must stop serving. If Pebble

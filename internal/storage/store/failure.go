@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/quorddb/quord/internal/storage/kv"
+	"github.com/quorddb/quord/internal/storage/store/journal"
 )
 
 // failure holds the reason why the store refuses writes.
@@ -43,7 +44,7 @@ func (s *Store) fail(action string, cause error) error {
 		s.wedge()
 		s.cfg.Logger.Error("pebble panicked", "action", action, "cause", p.Error(), "stack", p.stack)
 	}
-	if vfs.IsNoSpaceError(cause) {
+	if journal.NoSpace(cause) {
 		cause = fmt.Errorf("%w: %w", kv.ErrNoSpace, cause)
 	}
 	if s.Err() == nil {
@@ -109,7 +110,7 @@ func (l pebbleLogger) log(level slog.Level, msg, format string, args []any) {
 func (l pebbleLogger) Fatalf(format string, args ...any) {
 	err := fmt.Errorf(format, args...)
 	for _, arg := range args { // the text does not wrap them
-		if cause, ok := arg.(error); ok && vfs.IsNoSpaceError(cause) {
+		if cause, ok := arg.(error); ok && journal.NoSpace(cause) {
 			err = fmt.Errorf("%w: %w", kv.ErrNoSpace, err)
 		}
 	}

@@ -4,15 +4,17 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"syscall"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/quorddb/quord/internal/storage/store/journal"
 )
 
 // watchedFS makes the store fail immediately when a write or sync fails, before Pebble notices. Pebble notices a failed
 // write of its manifest only at the next use, and then it panics, in some places with locks held, which ends the
 // process. With watchedFS, the store refuses the next Write and has reported the cause by then.
 //
-// If the disk is full, an operation is retried once after the ballast was removed. A sync is never retried, because the
+// If the disk is full, an operation is retried once after the ballast was removed. A failed sync is never retried, because the
 // state of the disk after a failed fsync is unknown.
 type watchedFS struct {
 	vfs.FS
@@ -80,6 +82,29 @@ func (fs watchedFS) Rename(old, name string) error {
 	return err
 }
 
+// errUnmeasured is wrapped by the errors of GetDiskUsage. They say nothing about the stored data.
+var errUnmeasured = errors.New("measure the disk")
+
+func (fs watchedFS) GetDiskUsage(path string) (usage vfs.DiskUsage, err error) {
+	err = uninterrupted(func() (err error) {
+		usage, err = fs.FS.GetDiskUsage(path)
+		return err
+	})
+	if err != nil {
+		err = fmt.Errorf("%w: %w", errUnmeasured, err)
+	}
+	return usage, err
+}
+
+// uninterrupted repeats a system call while signals interrupt it, as package os does. Pebble calls statfs and fdatasync without that.
+func uninterrupted(call func() error) error {
+	for {
+		if err := call(); !errors.Is(err, syscall.EINTR) {
+			return err
+		}
+	}
+}
+
 // Unwrap returns the wrapped file system, for vfs.Root.
 func (fs watchedFS) Unwrap() vfs.FS { return fs.FS }
 
@@ -103,7 +128,7 @@ func retryIfFull[T any](s *Store, fn func() (T, error)) (T, error) {
 	defer s.fileOperations.Add(-1)
 	before := s.ballast.removals.Load()
 	v, err := fn()
-	if err != nil && vfs.IsNoSpaceError(err) && s.freeBallast(before) {
+	if journal.NoSpace(err) && s.freeBallast(before) {
 		return fn()
 	}
 	return v, err
@@ -146,7 +171,7 @@ func (f watchedFile) SyncTo(length int64) (full bool, err error) {
 
 func (f watchedFile) sync(fn func() error) error {
 	f.fs.store.fileOperations.Add(1)
-	err := fn()
+	err := uninterrupted(fn)
 	f.fs.store.fileOperations.Add(-1)
 	f.fs.report("sync", f.name, err)
 	return err

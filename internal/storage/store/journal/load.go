@@ -12,6 +12,9 @@ func Unreadable(err error) bool {
 	return errors.Is(err, syscall.EIO) || errors.Is(err, syscall.ENODATA) || errors.Is(err, syscall.EBADMSG)
 }
 
+// NoSpace reports whether a write failed because the disk is full, or the quota on it is used up.
+func NoSpace(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
+
 // span is a byte range of a file.
 type span struct{ from, to int }
 

@@ -101,7 +101,7 @@ func TestAQueueLeavesNothingUnsynced(t *testing.T) {
 		q := newMemQueue(rt)
 		defer q.j.Close()
 		sizes := rapid.OneOf(rapid.IntRange(0, 300), rapid.IntRange(4000, 4200), rapid.IntRange(0, 300<<10))
-		refusals := rapid.SampledFrom([]error{nil, nil, nil, errors.ErrUnsupported, io.ErrShortWrite, syscall.ENOSPC})
+		refusals := rapid.SampledFrom([]error{nil, nil, nil, errors.ErrUnsupported, io.ErrShortWrite, syscall.ENOSPC, syscall.EDQUOT})
 		for _, size := range rapid.SliceOfN(sizes, 1, 12).Draw(rt, "sizes") {
 			number := q.add(size)
 			if rapid.IntRange(0, 3).Draw(rt, "then") == 0 {

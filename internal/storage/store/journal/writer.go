@@ -106,7 +106,7 @@ func (w *writer) writeSectors(b []byte, offset int64, q kv.Queue) error {
 	if q != nil && !w.unsynced && offset+int64(len(b)) <= w.length {
 		// The file system may free space for a second try. That repeats every byte that is not known to be on disk.
 		err := q.WriteDurably(w.Fd(), b, offset)
-		if !errors.Is(err, errors.ErrUnsupported) && !errors.Is(err, io.ErrShortWrite) && !vfs.IsNoSpaceError(err) {
+		if !errors.Is(err, errors.ErrUnsupported) && !errors.Is(err, io.ErrShortWrite) && !NoSpace(err) {
 			return err
 		}
 	}
