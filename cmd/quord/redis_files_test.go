@@ -54,7 +54,7 @@ func TestChangingServersBackAndForth(t *testing.T) {
 			f.Error("the node of the trial is not kept")
 		}
 		f.serve(redis, "4", "INCR n")
-		f.run(quord, 1, "delete quord-node to import the newer data, or start once with QUORD_IGNORE_REDIS_FILES=true")
+		f.run(quord, 1, "move quord-node away to import the newer data, or start once with QUORD_IGNORE_REDIS_FILES=true")
 		f.env = []string{"QUORD_IGNORE_REDIS_FILES=true"}
 		f.serve(quord, "3", "GET n")
 		f.env = nil
@@ -223,7 +223,7 @@ func TestAnArchiveOverTheVolume(t *testing.T) {
 
 	unpack("archive", "data")
 	f.run(redisServer+"--dir data", 1, "a copy was put over it")
-	f.must(os.RemoveAll(filepath.Join(f.dir, "data/quord-node")))
+	f.must(os.Rename(filepath.Join(f.dir, "data/quord-node"), filepath.Join(f.dir, "mixture")))
 	unpack("archive", "data")
 	f.serve(redisServer+"--dir data", "old", "GET k")
 }

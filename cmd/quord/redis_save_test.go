@@ -117,7 +117,7 @@ func TestTheWayBackToRedis(t *testing.T) {
 				t.Errorf("got\n%s\nwant\n%s", got, want)
 			}
 			if f.stop(n); c.program != "" {
-				f.run("redis-server"+args, 1, "delete quord-node to import the newer data")
+				f.run("redis-server"+args, 1, "move quord-node away to import the newer data")
 				f.run("real-quord serve --dir . --addr 127.0.0.1:$PORT", 2, "to import the newer data")
 			}
 		})
@@ -271,7 +271,7 @@ func TestRedisGoesOnAfterShutdownSave(t *testing.T) {
 		f.want(fmt.Sprint(acknowledged+1), "INCR n")
 		f.must(n.Wait())
 		f.stop(redis)
-		f.run("redis-server"+args, 1, "delete quord-node to import the newer data")
+		f.run("redis-server"+args, 1, "move quord-node away to import the newer data")
 		f.must(os.Rename(filepath.Join(f.dir, "quord-node"), filepath.Join(f.dir, "old")))
 		f.serve("redis-server"+args, fmt.Sprint(acknowledged+1), "GET n")
 	})

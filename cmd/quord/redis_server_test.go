@@ -313,7 +313,7 @@ func TestRedisDataThatCannotBeImportedYet(t *testing.T) {
 	const line = redisServer + "--appendonly yes --maxclients 1"
 	f.stop(f.start(line))
 	f.write("appendonly.aof", appendOnlyFile("SET k old"))
-	f.run(line, 1, "delete quord-node to import")
+	f.run(line, 1, "move quord-node away to import")
 	f.must(os.RemoveAll(filepath.Join(f.dir, "quord-node")))
 
 	redis, err := net.Listen("tcp", f.vars.Replace("127.0.0.1:$PORT"))

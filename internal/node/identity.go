@@ -36,10 +36,10 @@ func loadKey(dir string) (key ed25519.PrivateKey, fresh bool, err error) {
 		return nil, false, fmt.Errorf("read the node's key: %w", err)
 	}
 	if key, err = parseKey(b); err != nil {
-		return nil, false, fmt.Errorf("%s is no key: %w: put the right one back, or give an empty directory to join as a new node", path, err)
+		return nil, false, fmt.Errorf("%s is no key: %w: put the right one back, or give a new directory to join as a new node", path, err)
 	}
 	if errors.Is(missing, fs.ErrNotExist) {
-		return nil, false, fmt.Errorf("%s holds %s but no store: the data of the node is missing; put the directory %s back, or give an empty one to join as a new node", dir, keyFile, storeDir)
+		return nil, false, fmt.Errorf("%s holds %s but no store: the data of the node is missing; put the directory %s back, or give a new one to join as a new node", dir, keyFile, storeDir)
 	}
 	return key, false, nil
 }
@@ -65,7 +65,7 @@ func parseKey(b []byte) (ed25519.PrivateKey, error) {
 func firstKey(dir string, s kv.Store) (ed25519.PrivateKey, error) {
 	_, err := s.Get(bootKey)
 	if err == nil {
-		return nil, fmt.Errorf("%s holds a store but no %s: the node's identity is lost; give an empty directory to join as a new node", dir, keyFile)
+		return nil, fmt.Errorf("%s holds a store but no %s: the node's identity is missing; put that file back, or give a new directory to join as a new node", dir, keyFile)
 	}
 	if !errors.Is(err, kv.ErrNotFound) {
 		return nil, fmt.Errorf("read the boot counter: %w", err)

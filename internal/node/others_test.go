@@ -38,7 +38,7 @@ func TestSecondClusterIsNotReady(t *testing.T) {
 	if ms[0].node, err = ms[0].open(ctx, "--init"); err != nil {
 		t.Fatal(err)
 	}
-	ms[0].unready("empty its data directory, and start it with --join")
+	ms[0].unready("move its data directory away, and start it with --join")
 	if s, err := (&backend{node: ms[0].node}).Status(ctx); err != nil || s.Healthy {
 		t.Errorf("its status is %+v, %v; want it not to be healthy", s, err)
 	}
@@ -51,7 +51,7 @@ func TestSecondClusterIsNotReady(t *testing.T) {
 	c := ms[0].client()
 	for _, line := range []string{"GET k", "SET k v", "MGET a b", "DBSIZE", "SCAN 0", "KEYS *", "BLPOP k 0", "FLUSHALL"} {
 		got, err := c.do(strings.Fields(line)...)
-		if err != nil || !strings.HasPrefix(got, "-CLUSTERDOWN ") || !strings.Contains(got, "empty its data directory, and start it with --join") {
+		if err != nil || !strings.HasPrefix(got, "-CLUSTERDOWN ") || !strings.Contains(got, "move its data directory away, and start it with --join") {
 			t.Errorf("%s: %q, %v; want a refusal with the advice", line, got, err)
 		}
 	}

@@ -40,12 +40,14 @@ type Bind struct {
 }
 
 // Exists reports whether a directory holds a node, or the remains of one. A directory that cannot be read counts as one.
-func Exists(dir string) bool {
-	has := func(path string) bool {
-		_, err := os.Stat(filepath.Join(dir, path))
-		return !errors.Is(err, os.ErrNotExist)
-	}
-	return has(keyFile) || has(filepath.Join(storeDir, store.FormatFile))
+func Exists(dir string) bool { return mayExist(KeyPath(dir)) || HasStore(dir) }
+
+// HasStore is like Exists for the store alone.
+func HasStore(dir string) bool { return mayExist(filepath.Join(dir, storeDir, store.FormatFile)) }
+
+func mayExist(path string) bool {
+	_, err := os.Stat(path)
+	return !errors.Is(err, os.ErrNotExist)
 }
 
 // Paths returns all files and directories that a node makes in its directory, with the drafts of the files.

@@ -68,5 +68,5 @@ func TestOnlyACrashIsFollowedByARestart(t *testing.T) {
 	}
 	n.Env = append(n.Env, "QUORD_STAY_DOWN=true")
 	must(t, n.Start()) // as after a reboot
-	staysDown(t, n, "with an empty data directory")
+	staysDown(t, n, "with a new data directory")
 }

@@ -149,7 +149,7 @@ func (d *Dir) planImport() error {
 	case err != nil:
 		return err
 	case incomplete && d.source == "":
-		return fmt.Errorf("an import has not finished, and the files of Redis are gone: put them back, or delete %s to start empty", d.Path)
+		return fmt.Errorf("an import has not finished, and the files of Redis are gone: put them back, or move %s away to start empty", d.Path)
 	case d.source == "":
 		return nil
 	case incomplete:
@@ -181,7 +181,7 @@ func (d *Dir) claim() error {
 	case now.OfImage && (first == "dump.rdb" || first == "appendonlydir/appendonly.aof"): // format 5 has ignored the image, and recorded these
 	case first != second:
 		return fmt.Errorf("%s has the keys of the server with the file %q, and this one has %q: give each server a dir of its own, "+
-			"and move its files there. If it is the same server, delete %s", d.Path, first, second, path)
+			"and move its files there. If it is the same server, move %s away", d.Path, first, second, path)
 	}
 	return nil
 }

@@ -144,7 +144,7 @@ func TestAnEmptyNodeDoesNotStartBesideANewDump(t *testing.T) {
 		t.Errorf("beside a newer dump without keys: %v", err)
 	}
 	writeFiles(t, "snapshot")
-	if err := start(); err == nil || !strings.Contains(err.Error(), "delete quord-node to import") {
+	if err := start(); err == nil || !strings.Contains(err.Error(), "move quord-node away to import") {
 		t.Errorf("beside a dump with a key: %v", err)
 	}
 }

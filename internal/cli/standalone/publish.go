@@ -64,7 +64,7 @@ func (d *Dir) planSave(job operator.Job) (p plan, _ error) {
 		return p, nil
 	}
 	if d.noticeOverlay() {
-		return p, fmt.Errorf("a copy was put over %s: to restore it, stop the server, remove that directory, and put the copy back again", d.Path)
+		return p, fmt.Errorf("a copy was put over %s: to restore it, stop the server, move that directory away, and put the copy back again", d.Path)
 	}
 	const advice = "SAVE renames the files of Redis, and writes new ones"
 	if len(p.Changed) > 0 {
@@ -228,8 +228,8 @@ func outdatedBy(files []string, dir string) error {
 	if len(files) == 0 {
 		return nil
 	}
-	return fmt.Errorf("the node has saved its data for Redis, which has written %s since: delete %s to import the newer data, "+
-		"or delete %s to go on without it", strings.Join(files, ", "), dir, filepath.Join(dir, leftFile))
+	return fmt.Errorf("the node has saved its data for Redis, which has written %s since: move %s away to import the newer data, "+
+		"or move %s away to go on without it", strings.Join(files, ", "), dir, filepath.Join(dir, leftFile))
 }
 
 func (r redisDir) at(name string) string { return filepath.Join(r.path, name) }

@@ -196,17 +196,22 @@ func TestArchivesOfTwoBranches(t *testing.T) {
 	})
 }
 
-// The store notices a copy that the records do not tell from the directory.
+// The store notices a copy that the records do not tell from the directory. No other loss of its files may refuse the next start.
 func TestACopyThatHasStoppedTheNode(t *testing.T) {
-	for _, removedFirst := range []bool{false, true} {
+	for _, event := range []string{"a copy over the node", "a copy instead of the node", "the store is moved away and back"} {
 		synctest.Test(t, func(t *testing.T) {
 			w := savedWorld(t)
-			if w.reopen(); removedFirst {
+			if w.reopen(); event == "a copy instead of the node" {
 				w.unpackInstead(w.pack())
 			}
+			putStore := func() { w.put(nodeDir+"/store/"+store.FormatFile, "") }
+			if event != "the store is moved away and back" {
+				putStore()
+			}
 			w.node.Stopped(fmt.Errorf("the node has failed: %w", store.ErrDirGone))
-			if w.kill(); w.refusesOverlay() == removedFirst {
-				t.Errorf("the directory was removed first: %t, and the start does the opposite of what it should", removedFirst)
+			putStore()
+			if w.kill(); w.refusesOverlay() != (event == "a copy over the node") {
+				t.Errorf("after %s, the start does the opposite of what it should", event)
 			}
 		})
 	}

@@ -77,8 +77,8 @@ func (d *Dir) review() (retired bool, _ error) {
 	case err != nil:
 		return false, err
 	case d.overlaid && d.lineage.Whole && !d.redis.Ignore:
-		return false, fmt.Errorf("%s has files of two different moments, because a copy was put over it. To restore the copy, remove that "+
-			"directory, and put the copy back again. To try the mixture, start once with %s=true", d.Path, config.IgnoreFilesName)
+		return false, fmt.Errorf("%s has files of two different moments, because a copy was put over it. To restore the copy, move that "+
+			"directory away, and put the copy back again. To try the mixture, start once with %s=true", d.Path, config.IgnoreFilesName)
 	case d.redis.Ignore:
 		d.ignored = d.lineage.Beyond(v, lineage.Touched)
 		return false, d.dismiss(v)
@@ -96,7 +96,7 @@ func (d *Dir) review() (retired bool, _ error) {
 		return false, errors.Join(err, d.dismiss(v), d.storeLineage())
 	}
 	return false, fmt.Errorf("a Redis has written %s since the node took over, so each may have writes that the other lacks: "+
-		"move away or delete %s to import the newer data, or start once with %s=true to go on without it",
+		"move %s away to import the newer data, or start once with %s=true to go on without it",
 		strings.Join(v.Loaded, ", "), d.Path, config.IgnoreFilesName)
 }
 
@@ -117,7 +117,7 @@ func (d *Dir) retire() error {
 	}
 	d.Retired = d.Path + d.redis.freeSuffix(retiredSuffix, []string{nodeDir})
 	if err := os.Rename(d.Path, d.Retired); err != nil {
-		return fmt.Errorf("the files of Redis are newer than the node, which has taken no write: empty %s to import them: %w", d.Path, err)
+		return fmt.Errorf("the files of Redis are newer than the node, which has taken no write: move all files out of %s to import them: %w", d.Path, err)
 	}
 	return nil
 }
@@ -134,7 +134,7 @@ func (d *Dir) checkNewFiles(nodeIsEmpty func() bool, log *slog.Logger) error {
 	}
 	if d.overlaid {
 		log.Warn("a copy may have been put over the node's directory, and the node may then serve later or mixed data: "+
-			"to restore a copy, remove that directory first", "dir", d.Path)
+			"to restore a copy, move that directory away first", "dir", d.Path)
 	} else if d.suspected {
 		log.Warn("release 0.7.0 has stopped this node because it suspected a copy over its directory. "+
 			"Unless you have put one there, that was a mistake, and the node has all its data", "dir", d.Path)
@@ -159,7 +159,7 @@ func (d *Dir) checkNewFiles(nodeIsEmpty func() bool, log *slog.Logger) error {
 
 // emptyBeside returns the error for a node without keys beside files with data.
 func (d *Dir) emptyBeside(files []string) error {
-	return fmt.Errorf("the node has no keys, and data of Redis (%s) has arrived since its first start: delete %s to import the data, "+
+	return fmt.Errorf("the node has no keys, and data of Redis (%s) has arrived since its first start: move %s away to import the data, "+
 		"or move the data away", strings.Join(files, ", "), d.Path)
 }
 

@@ -67,10 +67,11 @@ func (d *Dir) markOverlay() {
 }
 
 // Stopped records that the node has stopped with an error or nil, so that a copy from its run differs from the directory. If a copy has
-// stopped the node, the next start must fail: a service manager may begin it before the copy is complete.
+// stopped the node, the next start must fail: a service manager may begin it before the copy is complete. A store that is merely gone
+// proves no copy, and its owner may put it back.
 func (d *Dir) Stopped(cause error) {
 	if node.LostItsFiles(cause) {
-		if isNamed(d.lock, d.Path) {
+		if isNamed(d.lock, d.Path) && node.HasStore(d.Path) {
 			d.markOverlay()
 		}
 		return

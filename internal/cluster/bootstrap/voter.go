@@ -267,7 +267,7 @@ func (v *Voter) Waiting() string {
 	}
 	if c := v.vote; c.Ballot != (Ballot{}) && v.peers[c.Node] == nil {
 		return fmt.Sprintf("node %s at %s was about to create the cluster, with the vote of this node, and has not been seen since. "+
-			"It may have done so: start it again. Only when its disk is lost for good, start this node with an empty data directory",
+			"It may have done so: start it again. Only when its disk is lost for good, start this node with a new data directory",
 			c.Node.Short(), c.Addr)
 	}
 	up := v.seats(func(*peer) bool { return true })

@@ -26,7 +26,7 @@ var ErrRemoved = errors.New("this node was removed")
 var errStays = errors.New("this node stays: no other node is left to take over its replicas")
 
 func removedFrom(cluster ident.ClusterID) error {
-	return fmt.Errorf("%w from cluster %s for good; start it with an empty data directory to join as a new node", ErrRemoved, cluster)
+	return fmt.Errorf("%w from cluster %s for good; start it with a new data directory to join as a new node", ErrRemoved, cluster)
 }
 
 // Leave makes the node hand over all its replicas and leave the cluster. It calls done with nil once the node has left,

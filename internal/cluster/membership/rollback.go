@@ -43,9 +43,9 @@ type rollbackGuard struct {
 var ErrOutdated = errors.New("this process must not run")
 
 // rollbackAdvice is shown for a node with an older copy of its directory. If all directories are such copies, they hold
-// the only remaining data and must not be emptied.
-const rollbackAdvice = "Where the other nodes are a majority, start it with an empty directory, as a new node. " +
-	"Where most directories were restored, empty none: stop all nodes, and `quord recover` makes a cluster of their directories"
+// the only remaining data and must be kept.
+const rollbackAdvice = "Where the other nodes are a majority, start it with a new directory, as a new node. " +
+	"Where most directories were restored, keep them all: stop all nodes, and `quord recover` makes a cluster of their directories"
 
 func errOutdated(what string) error {
 	return fmt.Errorf("%w: its data directory has gone back in time (a restored or cloned copy, or a disk that forgets): %s. %s", ErrOutdated, what, rollbackAdvice)
@@ -213,7 +213,7 @@ func (m *Membership) checkSelf(from ident.NodeID, a account) {
 		m.markOutdated(a.reported())
 	case found == replaced:
 		m.fail(fmt.Errorf("%w: another process of the same node runs with a copy of this data directory, and goes on in place of this one. "+
-			"Run one process for each node; to have another node, start this one with an empty directory", ErrOutdated))
+			"Run one process for each node; to have another node, start this one with a new directory", ErrOutdated))
 	case a.latest.Boot > me.Boot:
 		m.StatusToAllSoon() // the other process lacks writes of this one, and the members have to learn that
 	}

@@ -77,7 +77,7 @@ func (m *Membership) CheckContact(c *Contact) error {
 		return nil // CheckPeer refuses it with the reason, so that it stops
 	case !c.Dialled && !c.Expected.IsZero() && c.Expected != m.self:
 		return fmt.Errorf("it is no member, and has no valid join token. It looks for node %s of cluster %s at this address: if this "+
-			"machine was that node, it has lost its disk and must join that cluster with an empty directory", c.Expected, c.Cluster)
+			"machine was that node, it has lost its disk and must join that cluster with a new directory", c.Expected, c.Cluster)
 	case !c.Dialled:
 		return errors.New("it is no member, and has no valid join token")
 	case m.cfg.Token.IsZero():

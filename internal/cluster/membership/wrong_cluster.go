@@ -51,7 +51,7 @@ func (m *Membership) NodeExpected(by ident.NodeID, cluster ident.ClusterID, node
 		return // this node may be about to join that cluster
 	}
 	m.wrongCluster.addressErr = fmt.Errorf("members of cluster %s know this node's address as that of their node %s, but this node is in cluster %s: "+
-		"it has probably lost its disk and made a new cluster. Stop it, empty its data directory, and start it with --join and the peer "+
+		"it has probably lost its disk and made a new cluster. Stop it, move its data directory away, and start it with --join and the peer "+
 		"addresses of that cluster's members. If it is to stay in its own cluster, run `quord remove %s` at a member of the other "+
 		"one, and start this node again", cluster, node, m.Cluster(), node)
 	m.log.Error("this node is not ready, and refuses commands on data: its address belongs to another cluster", "told_by", by, "because", m.wrongCluster.addressErr)
@@ -101,7 +101,7 @@ func (m *Membership) WrongCluster() error {
 		return nil
 	}
 	return fmt.Errorf("--join names members of cluster %s (%s), but this node is in cluster %s. To join that cluster, stop this node "+
-		"and start it with an empty data directory; to stay in its own, start it without those addresses",
+		"and start it with a new data directory; to stay in its own, start it without those addresses",
 		other, strings.Join(strangers, ", "), m.Cluster())
 }
 
@@ -116,9 +116,9 @@ func (m *Membership) refuseForeign(id ident.NodeID, cluster ident.ClusterID) err
 	case recovered && m.IsMember(id):
 		return fmt.Errorf("node %s still belongs to cluster %s, from which this cluster, %s, was recovered: that was interrupted. Stop the nodes, and run `quord recover` again with all their directories", id, cluster, own)
 	case recovered:
-		return fmt.Errorf("node %s belongs to cluster %s, which lost its majority; this cluster, %s, was recovered from it without that node, so what the node holds does not count any more. Keep its directory until nothing is missed, and start it with an empty one, as a new node", id, cluster, own)
+		return fmt.Errorf("node %s belongs to cluster %s, which lost its majority; this cluster, %s, was recovered from it without that node, so what the node holds does not count any more. Keep its directory until nothing is missed, and start it with a new one, as a new node", id, cluster, own)
 	case m.IsMember(id):
-		return fmt.Errorf("node %s, once a member of this cluster, %s, belongs to cluster %s now, which was recovered from this one after the loss of a majority. If this node is not part of that, stop it: its data does not count any more, and it can join with an empty directory, as a new node", id, own, cluster)
+		return fmt.Errorf("node %s, once a member of this cluster, %s, belongs to cluster %s now, which was recovered from this one after the loss of a majority. If this node is not part of that, stop it: its data does not count any more, and it can join with a new directory, as a new node", id, own, cluster)
 	}
 	return &OtherClusterError{Own: own, Other: cluster}
 }

@@ -166,7 +166,7 @@ func (r *Registry) memberIndex(id ident.NodeID) (int, *Error) {
 }
 
 func (r *Registry) refuseRemoved(id ident.NodeID) *Error {
-	return refuse(ErrRemoved, "node %s left or was removed from cluster %s for good; to come back it must start with an empty data directory, as a new node", id, r.cluster)
+	return refuse(ErrRemoved, "node %s left or was removed from cluster %s for good; to come back it must start with a new data directory, as a new node", id, r.cluster)
 }
 
 func sameKey(m *Member, key []byte) *Error {

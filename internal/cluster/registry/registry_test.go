@@ -131,7 +131,7 @@ func TestRemovedStaysRemoved(t *testing.T) {
 	if !r.Equal(before) {
 		t.Error("removing again changed something")
 	}
-	refused(t, r, admit(3), ErrRemoved, "empty data directory")
+	refused(t, r, admit(3), ErrRemoved, "new data directory")
 	refused(t, r, state(3, Up), ErrRemoved, "removed")
 	refused(t, r, remove(4), ErrUnknown, "not a member")
 	must(t, r, Command{Remove: &Remove{ID: joiner(2, 1).ID, Force: true}})

@@ -130,7 +130,7 @@ func readHead(path string) (head Link, err error) {
 		return Link{}, nil
 	}
 	if err == nil && json.Unmarshal(b, &head) != nil {
-		err = fmt.Errorf("%s is damaged: remove it, and the log continues after the last line of its file", path)
+		err = fmt.Errorf("%s is damaged: move it away, and the log continues after the last line of its file", path)
 	}
 	return head, err
 }

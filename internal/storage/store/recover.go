@@ -52,7 +52,7 @@ func (s *Store) replay(after, number uint64, payload []byte) error {
 		return err
 	}
 	if ingestedUpTo(w) > after {
-		return fmt.Errorf("%w: the list of tables lacks a copy of a replica that was complete: start with an empty directory as a new node", kv.ErrCorrupt)
+		return fmt.Errorf("%w: the list of tables lacks a copy of a replica that was complete: keep this directory, and see doc/recovery.md", kv.ErrCorrupt)
 	}
 	defer s.unstage()
 	if err := s.stage(w.Log); err != nil {

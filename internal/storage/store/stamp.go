@@ -15,7 +15,7 @@ import (
 // ErrOverlaid is wrapped by the error of a store over whose directory a copy was put while it was open. Its further writes would go to
 // files that have been replaced, or leave holes in them.
 var ErrOverlaid = errors.New("a copy was put over the data directory while the node was running: " +
-	"to restore that copy, remove the directory, and put the copy back again")
+	"to restore that copy, move the directory away, and put the copy back again")
 
 const (
 	stampFile = "STAMP"

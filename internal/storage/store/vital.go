@@ -194,7 +194,7 @@ func (s *Store) mend(table string, p *parity) (sectors int, err error) {
 		}
 	}
 	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return 0, s.fail(fmt.Sprintf("mend %s (to start without mending it, remove %s)", table, parityName(table)), err)
+		return 0, s.fail(fmt.Sprintf("mend %s (to start without mending it, move %s away)", table, parityName(table)), err)
 	}
 	return len(restored), unread
 }

@@ -64,8 +64,8 @@ func (j *Journal) open(after uint64, replay func(uint64, []byte) error) error {
 		j.next = file + 1
 	}
 	if lost := max(r.claimed, after); lost > r.last {
-		return fmt.Errorf("%w: it ends at record %d, though all up to %d were, or may have been, durable: restore the directory from where it came, "+
-			"or start with an empty one as a new node", ErrDamaged, r.last, lost)
+		return fmt.Errorf("%w: it ends at record %d, though all up to %d were, or may have been, durable: keep this directory, "+
+			"and see doc/recovery.md", ErrDamaged, r.last, lost)
 	}
 	j.last, j.torn = r.last, r.torn == r.last+1
 	j.durable.Store(r.last)
@@ -194,7 +194,7 @@ func (r *replayScan) follows(number uint64) error {
 	if number == r.last+1 || number > r.last && number <= r.after+1 {
 		return nil
 	}
-	return fmt.Errorf("%w: record %d follows record %d: if a copy was put over the data directory, remove that directory, "+
+	return fmt.Errorf("%w: record %d follows record %d: if a copy was put over the data directory, move that directory away, "+
 		"and put the copy back again", ErrDamaged, number, r.last)
 }
 
