@@ -65,7 +65,7 @@ func parseKey(b []byte) (ed25519.PrivateKey, error) {
 func firstKey(dir string, s kv.Store) (ed25519.PrivateKey, error) {
 	_, err := s.Get(bootKey)
 	if err == nil {
-		return nil, fmt.Errorf("%s holds a store but no %s: the node's identity is missing; put that file back, or give a new directory to join as a new node", dir, keyFile)
+		return nil, fmt.Errorf("%s holds a store but no %s: the node's identity is lost; put that file back, or give a new directory to join as a new node", dir, keyFile)
 	}
 	if !errors.Is(err, kv.ErrNotFound) {
 		return nil, fmt.Errorf("read the boot counter: %w", err)
