@@ -22,8 +22,9 @@ const (
 	Format4 = "a4f2ccf9"
 	Format5 = "a21e93cd"
 	Format6 = "fbdd9260"
+	Format7 = "4ec4c8ae"
 
-	LastRelease = Format6
+	LastRelease = Format7
 )
 
 // Release returns the path of the quord binary of an earlier commit. It builds the binary from the history of the

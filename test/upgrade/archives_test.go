@@ -38,7 +38,7 @@ func TestAnArchiveContinuesAcrossVersions(t *testing.T) {
 		archiveDuring(t, c, binary, dest, change)
 	}
 	old := startSingle(t, cluster.LastRelease).Nodes[0]
-	release6.run(t, "restore", dest, "--at", "latest", "--addr", old.Addr)
+	release7.run(t, "restore", dest, "--at", "latest", "--addr", old.Addr)
 	wantLines(t, "restored by the release", contents(t, old, "*"), contents(t, n, "*"))
 
 	must(t, n.Restart(step(t, "upgrading"), today))
@@ -72,6 +72,6 @@ func TestTheReleaseIgnoresCauses(t *testing.T) {
 		t.Errorf("the changes are\n%s", got)
 	}
 	old := startSingle(t, cluster.LastRelease).Nodes[0]
-	release6.run(t, "restore", dest, "--at", "latest", "--addr", old.Addr)
+	release7.run(t, "restore", dest, "--at", "latest", "--addr", old.Addr)
 	wantLines(t, "restored by the release", contents(t, old, "*"), contents(t, n, "*"))
 }

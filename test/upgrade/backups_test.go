@@ -13,7 +13,7 @@ import (
 // The backup of a release gives a new cluster the data of the old one.
 func TestBackupsOfReleasesAreRestored(t *testing.T) {
 	t.Parallel()
-	for _, r := range []release{release2, release3, release4, release5, release6} {
+	for _, r := range []release{release2, release3, release4, release5, release6, release7} {
 		t.Run(fmt.Sprint("format ", r.format), func(t *testing.T) {
 			t.Parallel()
 			r.wantRestored(t, r.listing())
@@ -27,7 +27,7 @@ const deletedKey, lastKey = "later:json:3", "last"
 // An operator finds a deletion in the archive of a release, and restores the moment before it, or the latest one.
 func TestArchivesOfReleasesAreRestored(t *testing.T) {
 	t.Parallel()
-	for _, r := range []release{release3, release4, release5, release6} {
+	for _, r := range []release{release3, release4, release5, release6, release7} {
 		t.Run(fmt.Sprint("format ", r.format), r.wantArchiveRestored)
 	}
 }

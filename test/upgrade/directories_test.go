@@ -27,11 +27,12 @@ var (
 	release4 = release{4, cluster.Format4}
 	release5 = release{5, cluster.Format5}
 	release6 = release{6, cluster.Format6}
+	release7 = release{7, cluster.Format7}
 )
 
 // eachRelease runs a subtest for each release.
 func eachRelease(t *testing.T, test func(*testing.T, release)) {
-	for _, r := range []release{release1, release2, release3, release4, release5, release6} {
+	for _, r := range []release{release1, release2, release3, release4, release5, release6, release7} {
 		t.Run(fmt.Sprint("format ", r.format), func(t *testing.T) { test(t, r) })
 	}
 }
@@ -41,8 +42,8 @@ const newest = int(format.Newest)
 
 // archive holds the directories of three nodes. They were killed with entries in their logs that none of them had applied, and with
 // keys that had two seconds left. From format 2 on they also have locks and hints that wait, from format 3 on a move of keys
-// under way, from format 4 on blob files, remembered deletions and indexes, from format 5 on marks of plain strings, and from format 6 on sketches
-// and long bitmaps.
+// under way, from format 4 on blob files, remembered deletions and indexes, from format 5 on marks of plain strings, from format 6 on sketches
+// and long bitmaps, and from format 7 on postponed expiries.
 func (r release) archive() string { return fmt.Sprintf("testdata/format%d.tar.zst", r.format) }
 
 // listing has the lines of everything, as the release serves it from the archive.

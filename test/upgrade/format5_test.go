@@ -29,7 +29,7 @@ func (r release) standbyFile(name string) string {
 // eachStandby runs a subtest for each release with a recorded standby.
 func eachStandby(t *testing.T, test func(release, *testing.T)) {
 	t.Parallel()
-	for _, r := range []release{release5, release6} {
+	for _, r := range []release{release5, release6, release7} {
 		t.Run(fmt.Sprint("format ", r.format), func(t *testing.T) { test(r, t) })
 	}
 }

@@ -10,7 +10,8 @@ case $format in
   4) commit=a4f2ccf9 ;;
   5) commit=a21e93cd ;;
   6) commit=fbdd9260 ;;
-  *) echo "record: the format is '$format': want 1 to 6" >&2 && exit 2 ;;
+  7) commit=4ec4c8ae ;;
+  *) echo "record: the format is '$format': want 1 to 7" >&2 && exit 2 ;;
 esac
 shift
 root=$(git -C "$(dirname "$0")" rev-parse --show-toplevel)
@@ -23,7 +24,8 @@ cp -r "$recorder"/*.go "$recorder/format$format"/*.go "$recorder/cases" "$tree/r
 if [[ $format == 1 ]]; then # its packages are not in the folders of their layers
   sed -i -E 's#/internal/(base|redis|replica|storage)/#/internal/#' "$tree"/recorder/*.go
 fi
-for since in 2 3 4 5; do
+if ((format >= 3 && format <= 6)); then cp "$recorder"/from3to6/*.go "$tree/recorder"; fi
+for since in 2 3 4 5 6; do
   if ((format >= since)); then cp "$recorder/since$since"/*.go "$tree/recorder"; fi
 done
 GOARCH=amd64 GOAMD64=v1 go -C "$tree" run -trimpath ./recorder \

@@ -138,6 +138,9 @@ func recordArchive(t *testing.T, c *cluster.Cluster, r release) {
 		if r.format >= 6 {
 			changeGainsOfFormat6(w)
 		}
+		if r.format >= 7 {
+			addGainsOfFormat7(w)
+		}
 		writer{t, n, 4}.do("flushdb")
 		must(t, os.WriteFile(r.laterListing(), []byte(strings.Join(r.everything(t, c, n), "\n")+"\n"), 0o644))
 		archiveCatchesUp(t, c) // users and keyspaces are right only to a second

@@ -25,6 +25,8 @@ func TestRecordFormat5Standby(t *testing.T) { recordStandby(t, release5) }
 
 func TestRecordFormat6Standby(t *testing.T) { recordStandby(t, release6) }
 
+func TestRecordFormat7Standby(t *testing.T) { recordStandby(t, release7) }
+
 func recordStandby(t *testing.T, r release) {
 	binary, err := cluster.Release(r.commit)
 	must(t, err)

@@ -17,6 +17,8 @@ func TestRecordFormat5RedisServer(t *testing.T) { recordStandalones(t, release5)
 
 func TestRecordFormat6RedisServer(t *testing.T) { recordStandalones(t, release6) }
 
+func TestRecordFormat7RedisServer(t *testing.T) { recordStandalones(t, release7) }
+
 func recordStandalones(t *testing.T, r release) {
 	for _, s := range standalones {
 		if s.release == r {

@@ -73,6 +73,8 @@ func TestRecordFormat5(t *testing.T) { record(t, release5) }
 
 func TestRecordFormat6(t *testing.T) { record(t, release6) }
 
+func TestRecordFormat7(t *testing.T) { record(t, release7) }
+
 func record(t *testing.T, r release) {
 	flags := []string{"--memory", "64MiB"}
 	if r.format >= 5 {
@@ -113,6 +115,9 @@ func record(t *testing.T, r release) {
 	}
 	if r.format >= 6 {
 		addGainsOfFormat6(t, c)
+	}
+	if r.format >= 7 {
+		addGainsOfFormat7(w)
 	}
 
 	// With this little memory, a long value causes a checkpoint. So Pebble has the data so far, and the journal the rest.

@@ -28,6 +28,9 @@ var standalones = []standalone{
 	{release: release6, saved: true, appendOnly: true},
 	{release: release6, saved: true, newer: true},
 	{release: release6, saved: true, newer: true, appendOnly: true},
+	{release: release7},
+	{release: release7, saved: true},
+	{release: release7, saved: true, appendOnly: true},
 }
 
 func (s standalone) name() string {

@@ -67,6 +67,7 @@ var releases = []release{
 	{format: 4, lastKind: statemachine.SetHistory},
 	{format: 5, lastKind: statemachine.SetHistory},
 	{format: 6, lastKind: statemachine.SetHistory},
+	{format: 7, lastKind: statemachine.SetHistory},
 }
 
 type release struct {

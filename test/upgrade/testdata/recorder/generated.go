@@ -31,7 +31,7 @@ func (r *recorder) generated(group string) {
 			for key := 2; key < 5 && v.length > 0; key++ {
 				r.fill(cmp.Or(group, "string"), string(gen.Key("", key)), v.length+r.rand.IntN(v.length), v.suffix)
 			}
-			r.sequence(newSequence(gen.Config{
+			r.sequence(newSequence(sequenceConfig{
 				Seed: r.rand.Uint64(), Now: r.now, MaxValue: int(r.maxValue), Valkey: true, Databases: round%4 == 3, Group: group, Keys: 5,
 			}), v.suffix)
 		}

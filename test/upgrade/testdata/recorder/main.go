@@ -1,5 +1,5 @@
 // Command recorder writes a log that TestLogsAreEvaluatedAsByTheirReleases (package statemachine) replays. It compiles only
-// in the tree of a release, together with the files in the directory of its format. since2 to since5 hold the files for all formats
+// in the tree of a release, together with the files in the directory of its format. since2 to since6 hold the files for all formats
 // from that one on. test/upgrade/record.sh runs it there. The test describes the file.
 package main
 
@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	"github.com/quorddb/quord/internal/redis/command"
-	"github.com/quorddb/quord/internal/redis/command/gen"
 )
 
 func main() {
@@ -22,7 +21,7 @@ func main() {
 	r := &recorder{show: *show}
 	r.writeNames(commandNames())
 
-	for _, group := range append([]string{""}, gen.Groups()...) {
+	for _, group := range append([]string{""}, plainGroups()...) {
 		r.generated(group)
 	}
 	r.options()

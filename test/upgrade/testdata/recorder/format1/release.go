@@ -31,6 +31,10 @@ func withVersions(_ *statemachine.State, c *statemachine.ReadContext) *statemach
 	return c
 }
 
+type sequenceConfig = gen.Config
+
 func newSequence(cfg gen.Config) *gen.Sequence { return gen.New(cfg) }
 
 func (r *recorder) ownChapters() {}
+
+func plainGroups() []string { return gen.Groups() }

@@ -64,6 +64,8 @@ func withVersions(s *statemachine.State, c *statemachine.ReadContext) *statemach
 }
 
 // newSequence returns a sequence with all commands of the release.
+type sequenceConfig = gen.Config
+
 func newSequence(cfg gen.Config) *gen.Sequence {
 	cfg.Format2 = true
 	return gen.New(cfg)
@@ -92,3 +94,5 @@ func (r *recorder) ownChapters() {
 	r.hints()
 	r.batches()
 }
+
+func plainGroups() []string { return gen.Groups() }

@@ -2,14 +2,4 @@ package main
 
 const releaseFormat, internalWrites = 6, internalWrites5
 
-func (r *recorder) ownChapters() {
-	r.chaptersOfFormat5()
-
-	r.commandsOfFormat6()
-	r.sketchChunks()
-	r.longBitmaps()
-	r.leadersKnowledge()
-	r.shares()
-	r.postponedExpiries()
-	r.bitOps()
-}
+func (r *recorder) ownChapters() { r.chaptersOfFormat6() }

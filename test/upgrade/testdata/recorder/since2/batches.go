@@ -16,7 +16,7 @@ import (
 // batches records the steps of transactions over two tablets. A meter would hide the machine from them.
 func (r *recorder) batches() {
 	serial := uint64(0)
-	for _, group := range append([]string{""}, gen.Groups()...) {
+	for _, group := range append([]string{""}, plainGroups()...) {
 		r.begin("batches "+group, false)
 		r.raise()
 		r.maxValue = 64 << 10
@@ -26,7 +26,7 @@ func (r *recorder) batches() {
 			r.fill(map[bool]string{true: "string", false: group}[group == ""], string(gen.Key("", key)), 300, "")
 		}
 		r.split()
-		s := newSequence(gen.Config{Seed: r.rand.Uint64(), Now: r.now, MaxValue: int(r.maxValue), Valkey: true, Group: group, Keys: 5})
+		s := newSequence(sequenceConfig{Seed: r.rand.Uint64(), Now: r.now, MaxValue: int(r.maxValue), Valkey: true, Group: group, Keys: 5})
 		for i := range 40 {
 			commands := []request.Command{r.anyWay(r.hintable())}
 			for range 3 {

@@ -19,7 +19,7 @@ import (
 
 // conversions records commands on large values that were written in format 1.
 func (r *recorder) conversions() {
-	for _, group := range append([]string{""}, gen.Groups()...) {
+	for _, group := range append([]string{""}, plainGroups()...) {
 		r.begin(cmp.Or(group, "string")+" of format 1", true)
 		r.maxValue = 256 << 10
 		r.write(parsef("_function load %q", gen.Library))
@@ -31,7 +31,7 @@ func (r *recorder) conversions() {
 		}
 		r.raise()
 		for range 2 {
-			r.sequence(newSequence(gen.Config{Seed: r.rand.Uint64(), Now: r.now, MaxValue: int(r.maxValue), Valkey: true, Group: group, Keys: 5}), "")
+			r.sequence(newSequence(sequenceConfig{Seed: r.rand.Uint64(), Now: r.now, MaxValue: int(r.maxValue), Valkey: true, Group: group, Keys: 5}), "")
 		}
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorddb/quord/internal/redis/command/gen"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -68,11 +67,6 @@ func (r *recorder) findEvictable(_ bool, limit int) (keys statemachine.KeyList, 
 	return keys, nil
 }
 
-func newSequence(cfg gen.Config) *gen.Sequence {
-	cfg.Format2, cfg.Format3 = true, true
-	return gen.New(cfg)
-}
-
 func (r *recorder) newDraft(from *source, cfg statemachine.DraftConfig) *statemachine.Draft {
 	first := r.tablets[0].state
 	cfg.Source, cfg.Format, cfg.History = wholeSource{from}, first.Format(), first.History().ID
@@ -114,7 +108,7 @@ func (r *recorder) chaptersOfFormat3() {
 	r.hints()
 	r.batches()
 
-	for _, group := range gen.ModuleGroups() {
+	for _, group := range moduleGroups() {
 		r.generated(group)
 	}
 	r.edges()

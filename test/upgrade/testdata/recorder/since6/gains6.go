@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/quorddb/quord/internal/redis/command"
-	"github.com/quorddb/quord/internal/redis/command/gen"
 	"github.com/quorddb/quord/internal/redis/parts"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
@@ -34,7 +33,7 @@ func (r *recorder) commandsOfFormat6() {
 	for _, group := range []string{"list", "set", "stream"} {
 		r.chapter(group + " commands of format 6")
 		for round := range 6 {
-			r.sequence(newSequence(gen.Config{Seed: r.rand.Uint64(), Now: r.now, Commands6: true, Group: group, Keys: 4, Large: round%2 == 1}), "")
+			r.sequence(newSequence(sequenceConfig{Seed: r.rand.Uint64(), Now: r.now, Commands6: true, Group: group, Keys: 4, Large: round%2 == 1}), "")
 		}
 	}
 	r.chapter("indexes of format 6")
