@@ -25,6 +25,7 @@ import (
 //	<any>    the number of an element, chosen anew each time
 //	<100B>   so many random letters
 //	<reply>  the first string in the connection's latest reply that had one
+//	<pad>    the dots that make the name of an element long
 //	<_> <nl> a space, and the end of a line
 type template struct {
 	commands []pattern
@@ -55,13 +56,14 @@ const (
 	anyElement
 	randomLetters
 	lastReply
+	padding
 	placeholders
 )
 
 var (
 	namedPieces = map[string]piece{
 		"<k>": {kind: ownKey}, "<hot>": {kind: hotKey}, "<e>": {kind: element}, "<new>": {kind: newNumber}, "<any>": {kind: anyElement},
-		"<reply>": {kind: lastReply}, "<_>": {text: " "}, "<nl>": {text: "\n"},
+		"<reply>": {kind: lastReply}, "<pad>": {kind: padding}, "<_>": {text: " "}, "<nl>": {text: "\n"},
 	}
 	repetition = regexp.MustCompile(`(\d+)\( (.*?) \)`)
 )
@@ -130,6 +132,7 @@ type values struct {
 	random   *rand.Rand
 	letters  []byte // random ones; no placeholder asks for more
 	reply    []byte
+	padding  []byte
 	word     []byte // memory for appendCommand
 }
 
@@ -148,6 +151,8 @@ func (v *values) appendCommand(dst []byte, c pattern) []byte {
 				word = append(word, v.letters[v.random.IntN(len(v.letters)-p.size+1):][:p.size]...)
 			case lastReply:
 				word = append(word, v.reply...)
+			case padding:
+				word = append(word, v.padding...)
 			default:
 				word = strconv.AppendInt(word, v.numbers[p.kind], 10)
 			}

@@ -27,20 +27,7 @@ func TestRingAgreesWithRedis(t *testing.T) {
 	short.Skip(t, short.Program)
 	ctx, cancel := context.WithTimeout(t.Context(), 90*time.Second)
 	defer cancel()
-	c, err := cluster.Start(ctx, cluster.Config{Nodes: 3, Tablets: 16, Flags: []string{"--max-value", "1MiB"}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if t.Failed() {
-			c.Stop()
-			t.Logf("directories and logs are kept in %s", c.Dir)
-			return
-		}
-		if err := c.Remove(); err != nil {
-			t.Error(err)
-		}
-	})
+	c := startCluster(ctx, t, cluster.Config{Nodes: 3, Tablets: 16, Flags: []string{"--max-value", "1MiB"}})
 	nodes := make([]*Redis, len(c.Nodes))
 	for i, n := range c.Nodes {
 		nodes[i] = dialNode(t, n.Addr)
@@ -62,6 +49,26 @@ func TestRingAgreesWithRedis(t *testing.T) {
 	}
 	// By now the leaders are spread over the nodes: while another node takes over, events may change their order.
 	t.Run("keyspace notifications", func(t *testing.T) { compareRingEvents(t, redis, nodes) })
+}
+
+// startCluster starts real nodes for the time of a test.
+func startCluster(ctx context.Context, t *testing.T, cfg cluster.Config) *cluster.Cluster {
+	t.Helper()
+	c, err := cluster.Start(ctx, cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if t.Failed() {
+			c.Stop()
+			t.Logf("directories and logs are kept in %s", c.Dir)
+			return
+		}
+		if err := c.Remove(); err != nil {
+			t.Error(err)
+		}
+	})
+	return c
 }
 
 // operators are commands about the server. The same replies, errors among them, are expected from Redis and from a node.

@@ -26,7 +26,7 @@ var differences = map[string]string{
 	"eval":              "The globals `server` and `os` of later versions do not exist: begin with `local server = redis`, and use TIME. WAIT and WAITAOF are refused.",
 	"lastsave":          "Returns the time of the latest backup of all keys, also one of `quord backup`; 0 if there was none.",
 	"monitor":           "Shows the commands of the clients of one node, without those of operators.",
-	"object|freq":       "Fails in a transaction or script that writes.",
+	"object|freq":       "Fails in a transaction or script that writes, or that has keys of several tablets.",
 	"object|idletime":   "Returns 0 without an LRU policy, and in a transaction or script that writes.",
 	"randomkey":         "Every key has a chance, in proportion to the sizes of the tablets.",
 	"role":              "Every node is a master, except at [`--failover-addr`](connecting.md#sentinel).",
