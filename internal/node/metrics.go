@@ -229,7 +229,7 @@ func commandMetrics(e httpd.Emitter, c server.CommandMetrics) {
 	for outcome, t := range map[string]server.Tally{"ok": c.OK, "failed": c.Failed} {
 		if t.Calls > 0 {
 			e.Histogram("quord_command_seconds", "Time from reading a command until its reply is ready, by outcome.",
-				httpd.Histogram{Bounds: commandBounds, Counts: t.Buckets[:], Sum: t.Time.Seconds()}, "command", c.Name, "outcome", outcome)
+				httpd.Histogram{Bounds: commandBounds, Counts: t.Buckets[:], Sum: float64(t.Micros) / 1e6}, "command", c.Name, "outcome", outcome)
 		}
 	}
 	if c.Rejected > 0 {

@@ -234,13 +234,13 @@ func (p *infoText) writeCommands() {
 			continue
 		}
 		calls := m.OK.Calls + m.Failed.Calls
-		took := m.OK.Time + m.Failed.Time
+		micros := m.OK.Micros + m.Failed.Micros
 		per := 0.0
 		if calls > 0 {
-			per = float64(took.Microseconds()) / float64(calls)
+			per = float64(micros) / float64(calls)
 		}
 		p.line("cmdstat_"+m.Name, fmt.Sprintf("calls=%d,usec=%d,usec_per_call=%.2f,rejected_calls=%d,failed_calls=%d",
-			calls, took.Microseconds(), per, m.Rejected, m.Failed.Calls))
+			calls, micros, per, m.Rejected, m.Failed.Calls))
 	}
 }
 

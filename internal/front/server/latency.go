@@ -204,7 +204,7 @@ func (s *Server) trackedCommands(names [][]byte) []CommandMetrics {
 func (m *CommandMetrics) total() Tally {
 	t := m.OK
 	t.Calls += m.Failed.Calls
-	t.Time += m.Failed.Time
+	t.Micros += m.Failed.Micros
 	for i := range t.Buckets {
 		t.Buckets[i] += m.Failed.Buckets[i]
 	}

@@ -199,7 +199,7 @@ func TestMetrics(t *testing.T) {
 	if x := find("set"); x.OK.Calls != 1 || x.Failed.Calls != 0 {
 		t.Errorf("set: %+v", x)
 	}
-	if x := find("incr"); x.OK.Calls != 0 || x.Failed.Calls != 1 || x.Failed.Time == 0 {
+	if x := find("incr"); x.OK.Calls != 0 || x.Failed.Calls != 1 || x.Failed.Micros == 0 {
 		t.Errorf("incr: %+v", x)
 	}
 	if x := find("get"); x.Rejected != 1 {

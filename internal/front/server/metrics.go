@@ -34,13 +34,14 @@ func BucketBound(i int) time.Duration { return time.Duration(4096 << i) }
 
 // tally counts the executions of one command with one outcome.
 type tally struct {
-	calls, nanos atomic.Uint64
-	buckets      [Buckets]atomic.Uint64
+	calls, micros atomic.Uint64
+	buckets       [Buckets]atomic.Uint64
 }
 
 func (t *tally) add(n uint64, took time.Duration) {
 	t.calls.Add(n)
-	t.nanos.Add(n * uint64(took))
+	whole, rest := uint64(took/time.Microsecond), uint64(took%time.Microsecond)
+	t.micros.Add(n*whole + (n*rest+500)/1000)
 	t.buckets[min(bits.Len64(uint64(took)>>12), Buckets-1)].Add(n)
 }
 
@@ -74,14 +75,14 @@ func (c *callCount) end() {
 
 func (t *tally) reset() {
 	t.calls.Store(0)
-	t.nanos.Store(0)
+	t.micros.Store(0)
 	for i := range t.buckets {
 		t.buckets[i].Store(0)
 	}
 }
 
 func (t *tally) load() Tally {
-	out := Tally{Calls: t.calls.Load(), Time: time.Duration(t.nanos.Load())}
+	out := Tally{Calls: t.calls.Load(), Micros: t.micros.Load()}
 	for i := range t.buckets {
 		out.Buckets[i] = t.buckets[i].Load()
 	}
@@ -91,8 +92,9 @@ func (t *tally) load() Tally {
 // Tally counts the executions of one command with one outcome, and measures the time from reading the command until its
 // reply is ready. All commands of a batch count with the time of the batch.
 type Tally struct {
-	Calls   uint64
-	Time    time.Duration
+	Calls uint64
+	// Micros is the sum of the times. A time.Duration would overflow after 107 days with 1,000 clients that wait in BLPOP.
+	Micros  uint64
 	Buckets [Buckets]uint64
 }
 

@@ -70,7 +70,7 @@ func (c *Console) ownFigures() *figures {
 	for _, n := range m.ByCommand {
 		f.Commands = append(f.Commands, calls{
 			Name: n.Name, Calls: n.OK.Calls + n.Failed.Calls + n.Rejected, Rejected: n.Rejected, Failed: n.Failed.Calls,
-			Micros: (n.OK.Time + n.Failed.Time).Microseconds(),
+			Micros: int64(n.OK.Micros + n.Failed.Micros),
 		})
 	}
 	return f
