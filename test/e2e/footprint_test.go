@@ -184,3 +184,6 @@ func TestFootprintOfFastExpiry(t *testing.T) {
 		t.Error("no key was written and deleted")
 	}
 }
+
+// A node writes more than the 128 MiB of manifests that Pebble would otherwise keep in one file.
+func TestFootprintOfAnAgedDirectory(t *testing.T) { growOld(t, 128<<20, 500, 22_000, 0, 300, 10, 300) }
