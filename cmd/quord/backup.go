@@ -195,6 +195,24 @@ func (s *source) archive(ctx context.Context) (*archive.Archive, error) {
 	return archive.Open(ctx, s.dest, s.folder, s.keys)
 }
 
+// verify verifies a backup in SRC. If that has only some keys, a restore takes another one, so it is verified too.
+func (s *source) verify(ctx context.Context, b *backup.Backup, replay bool, p backup.Progress) (*backup.Content, error) {
+	check := func(b *backup.Backup) (*backup.Content, error) {
+		if replay {
+			return archive.Rehearse(ctx, b, p)
+		}
+		return b.Verify(ctx, p)
+	}
+	if b.Match != "" {
+		if chosen, err := backup.Choose(ctx, s.bucket, s.keys, io.Discard); err == nil && chosen.Name != b.Name {
+			if _, err := check(chosen); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return check(b)
+}
+
 // verifyArchives reads the archives in SRC, and returns their moments.
 func (s *source) verifyArchives(ctx context.Context, replay bool, p backup.Progress) (moments []archive.Range, err error) {
 	all, err := archive.All(ctx, s.bucket, s.keys)
@@ -211,14 +229,14 @@ func (a *app) verifyBackup() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "verify-backup SRC",
 		Short: "Read all of a backup, and say whether it is intact",
-		Long: "Read all files of a backup, compare their checksums, and decode every key and index. It needs no cluster.\n" +
+		Long: "Read all files of a backup, compare their checksums, and try its keys and indexes in a temporary store. It needs no cluster.\n" +
 			"SRC is one backup, or the DEST of `quord backup`, which stands for the latest one there, and its archive of changes.\n" +
-			"The changes are replayed from the earliest backup on, as a restore would do it.\n\n" + aboutS3,
+			"The changes are replayed from each backup up to the next one, as a restore would do it.\n\n" + aboutS3,
 		Example: "  quord verify-backup /var/backups/quord",
 		Args:    args(cobra.ExactArgs(1)),
 	}
 	jsonFlag(cmd, &asJSON)
-	cmd.Flags().BoolVar(&noReplay, "no-replay", false, "only read the archive of changes; that is faster, and needs no room in TMPDIR")
+	cmd.Flags().BoolVar(&noReplay, "no-replay", false, "only read and decode the files; that is faster, and needs no room in TMPDIR")
 	open := a.backupSource(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		from, err := open(args[0])
@@ -232,7 +250,7 @@ func (a *app) verifyBackup() *cobra.Command {
 		status := newProgress(a.err)
 		progress := backup.Progress{Log: status, Show: status.show}
 		var moments []archive.Range
-		content, err := b.Verify(cmd.Context(), progress)
+		content, err := from.verify(cmd.Context(), b, !noReplay, progress)
 		if err == nil {
 			moments, err = from.verifyArchives(cmd.Context(), !noReplay, progress)
 		}

@@ -58,7 +58,12 @@ func (c *Content) HasUsers() bool { return c.users != "" }
 // Verify reads all files of the backup, and returns an error that names the first one that is missing or damaged. If the backup is
 // Locked, it only compares the checksums, and the content is empty.
 func (b *Backup) Verify(ctx context.Context, p Progress) (*Content, error) {
-	return b.read(ctx, Selection{}, p.meter("verifying", 0, b.Keys), nil)
+	return b.VerifyWith(ctx, p, nil)
+}
+
+// VerifyWith is like Verify with a further check of each item, unless that is nil. check may keep the bytes of an item.
+func (b *Backup) VerifyWith(ctx context.Context, p Progress, check func(parts.Item) error) (*Content, error) {
+	return b.read(ctx, Selection{}, p.meter("verifying", 0, b.Keys), check)
 }
 
 // read is Verify for some keys. It calls visit, unless that is nil, for the items of each chunk that it has checked.
