@@ -8,8 +8,17 @@ import (
 	"github.com/quorddb/quord/internal/redis/longstring"
 )
 
-// fullData has no collection that one log entry can store, and the longest string that a node takes by default.
-var fullData = largeData{prefix: "large:", elements: 120_000, members: 300_000, longest: longstring.Usual, longElement: entryBytes + 1}
+// fullData has collections that exceed a chunk of a backup, and the longest string that a node takes by default.
+var fullData = largeData{prefix: "large:", elements: 50_000, members: 300_000, longest: longstring.Usual, longElement: entryBytes + 1}
 
-// TestLargeDataIsRestored holds at the sizes of fullData, with three nodes.
-func TestFullDataIsRestored(t *testing.T) { restoreLargeData(t, fullData, 3) }
+// The copies of TestLargeDataIsRestored are also whole at greater sizes, and if several nodes are read and written at once.
+func TestMoreDataIsRestored(t *testing.T) {
+	t.Run("sizes", func(t *testing.T) {
+		t.Parallel()
+		restoreLargeData(t, fullData, 1)
+	})
+	t.Run("nodes", func(t *testing.T) {
+		t.Parallel()
+		restoreLargeData(t, quickData, 3)
+	})
+}

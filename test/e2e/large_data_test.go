@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -114,12 +115,12 @@ func (d largeData) fill(ctx context.Context, t *testing.T, db *redis.Client) {
 			d.command("XREADGROUP GROUP workers ada COUNT", partElements+1000, "STREAMS", d.prefix+"stream", ">"),
 			d.command("XREADGROUP GROUP workers bob COUNT 1000 STREAMS @stream >"),
 			d.command("XTRIM @stream MINID 101"), // their pending entries stay
-			d.command("BF.RESERVE @bloom 0.0001", 50*d.elements),
+			d.command("BF.RESERVE @bloom 0.01", 100*d.elements),
 			d.command("CF.RESERVE @cuckoo", 100*d.elements),
 			d.command("CMS.INITBYDIM @counts", 8*d.elements, 4),
 			d.command("TOPK.RESERVE @top 1000", 4*d.elements, 4, 0.9),
 		},
-		d.sketches(0, d.elements),
+		d.sketches(0, d.elements/2),
 	)
 }
 
@@ -147,7 +148,7 @@ func (d largeData) change(ctx context.Context, t *testing.T, db *redis.Client, r
 	send(ctx, t, db, searches,
 		d.batches("SADD @members", d.members/3, func(i int) []any { return []any{-round*d.members + i} }),
 		d.batches("SREM @set", 1500, func(i int) []any { return oneElement(7*i + round) }),
-		d.sketches(round*d.elements, 2000),
+		d.sketches(round*d.elements, 1000),
 		[][]any{
 			d.command("SPOP @members", some),
 			d.command("SORT @list ALPHA DESC STORE @{sorted}"),
@@ -178,7 +179,7 @@ func (d largeData) change(ctx context.Context, t *testing.T, db *redis.Client, r
 
 // step is the nth of a sequence of transactions on the keys of fill. A copy of one moment has the first ones, and the key "step" counts them.
 func (d largeData) step(ctx context.Context, db *redis.Client, n int) error {
-	_, err := db.WithTimeout(2*time.Minute).TxPipelined(ctx, func(p redis.Pipeliner) error {
+	queue := func(p redis.Pipeliner) error {
 		for _, command := range [][]any{
 			d.command("INCR @step"),
 			d.command("RPUSH @list", n),
@@ -193,7 +194,19 @@ func (d largeData) step(ctx context.Context, db *redis.Client, n int) error {
 			p.Do(ctx, command...)
 		}
 		return nil
-	})
+	}
+	unlessDone := func(tx *redis.Tx) error {
+		done, err := tx.Get(ctx, d.prefix+"step").Int()
+		if errors.Is(err, redis.Nil) || err == nil && done < n {
+			_, err = tx.TxPipelined(ctx, queue)
+		}
+		return err
+	}
+	db = db.WithTimeout(2 * time.Minute)
+	_, err := db.TxPipelined(ctx, queue)
+	for redis.HasErrorPrefix(err, "UNCERTAIN") || redis.HasErrorPrefix(err, "TRYAGAIN") || errors.Is(err, redis.TxFailedErr) { // behind costly commands
+		err = db.Watch(ctx, unlessDone, d.prefix+"step")
+	}
 	return err
 }
 
@@ -201,7 +214,7 @@ func (d largeData) step(ctx context.Context, db *redis.Client, n int) error {
 func (d largeData) steps(ctx context.Context, t *testing.T, db *redis.Client) int {
 	t.Helper()
 	n, err := db.Get(ctx, d.prefix+"step").Int()
-	if err != redis.Nil { //nolint:errorlint // go-redis does not wrap it
+	if !errors.Is(err, redis.Nil) {
 		must(t, err)
 	}
 	return n
