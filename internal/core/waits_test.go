@@ -1,6 +1,8 @@
 package core_test
 
 import (
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -308,4 +310,86 @@ func TestAShortTimeoutOutlastsAPromise(t *testing.T) {
 	third := n.Ask("_elements", "1", "0", "list", "q")
 	w.answered(300*time.Millisecond, third)
 	w.want("a client for which nobody declines", third.Reply(), ":0\r\n")
+}
+
+// question asks the leader whether lists have an element, for a client that has waited for some milliseconds.
+func question(w *world, waited int, keys ...string) *sim.Call {
+	c := w.nodes[1].Ask(append([]string{"_elements", "10000", strconv.Itoa(waited), "list"}, keys...)...)
+	w.run(5 * time.Millisecond)
+	return c
+}
+
+// lists returns the names of n keys in one slot.
+func lists(n int) (keys []string) {
+	for i := range n {
+		keys = append(keys, "{q}"+strconv.Itoa(i))
+	}
+	return keys
+}
+
+// Each job goes to the client that has waited longest for its list, whatever the other lists of the clients and their order are.
+func TestClientsWithDifferentKeysAreToldInOrder(t *testing.T) {
+	type client struct {
+		call *sim.Call
+		keys []string
+	}
+	w := newRing(t, 1, 3)
+	keys, clients := lists(24), make([]client, 40)
+	for _, rank := range w.rng.Perm(len(clients)) {
+		own := slices.Clone(keys)
+		w.rng.Shuffle(len(own), func(i, j int) { own[i], own[j] = own[j], own[i] })
+		own = own[:1+w.rng.IntN(len(own))]
+		clients[rank] = client{question(w, 1000*(len(clients)-rank), own...), own}
+	}
+	for len(clients) > 0 {
+		some := clients[w.rng.IntN(len(clients))].keys
+		k := some[w.rng.IntN(len(some))]
+		w.must(w.nodes[0], "RPUSH", k, "job")
+		w.run(5 * time.Millisecond)
+		first := slices.IndexFunc(clients, func(c client) bool { return slices.Contains(c.keys, k) })
+		for i, c := range clients {
+			if c.call.Over() != (i == first) {
+				t.Fatalf("client %d has waited longest for %s, and client %d gets %q", first, k, i, c.call.Reply())
+			}
+		}
+		w.must(w.nodes[1], slices.Concat([]string{"BLPOP"}, clients[first].keys, []string{"0"})...)
+		clients = slices.Delete(clients, first, first+1)
+	}
+}
+
+// The first client takes the element that was promised to the second one, because its key has priority. The other element is then for the
+// second client, and a third one must not race for it.
+func TestAPromiseFollowsTheElements(t *testing.T) {
+	w := newRing(t, 1, 3)
+	n, keys := w.nodes[0], lists(2)
+	first, second, third := question(w, 0, keys...), question(w, 0, keys[1], keys[0]), question(w, 0, keys...)
+	w.must(n, "RPUSH", keys[1], "usual")
+	w.must(n, "RPUSH", keys[0], "urgent")
+	w.must(n, "BLPOP", keys[0], keys[1], "0")
+	w.run(20 * time.Millisecond)
+	if told(first, second) != 2 || third.Over() {
+		t.Fatalf("%d clients are told of two elements", told(first, second, third))
+	}
+	w.must(n, "_elements", "-1", "0", "list", keys[1], keys[0])
+	w.answered(20*time.Millisecond, third)
+}
+
+// One element is promised to one client, wherever its key stands among many. When that client declines it, the next one is told.
+func TestAnElementBehindManyKeys(t *testing.T) {
+	for _, c := range []struct{ keys, at int }{{50, 30}, {1030, 1023}, {1030, 1026}} {
+		w := newRing(t, 1, 3)
+		keys := lists(c.keys)
+		w.must(w.nodes[0], "RPUSH", keys[c.at], "job")
+		first, second := question(w, 0, keys...), question(w, 0, keys...)
+		if first.Reply() != ":1\r\n" || second.Over() {
+			t.Fatalf("with an element at key %d of %d, the answers are %q and %q", c.at, c.keys, first.Reply(), second.Reply())
+		}
+		w.must(w.nodes[0], slices.Concat([]string{"_elements", "-1", "0", "list"}, keys)...)
+		if c.at >= 1024 { // the leader does not know the key, so it lets the client ask again soon
+			w.answered(100*time.Millisecond, second)
+			second = question(w, 100, keys...)
+		}
+		w.answered(20*time.Millisecond, second)
+		w.want("the second client", second.Reply(), ":1\r\n")
+	}
 }

@@ -44,17 +44,6 @@ func Decline(condition [][]byte) [][]byte {
 // HasWaited changes a condition to that of a client that has waited, so that it does not report a value of another type.
 func HasWaited(condition [][]byte) { condition[2] = []byte("1") }
 
-// ConditionOn returns the condition for one of the keys of a condition whose Rivals are not empty.
-func ConditionOn(condition [][]byte, key string) [][]byte {
-	one := slices.Clone(condition[:ConditionStart+1])
-	n, isNumber := resp.ParseInt(one[ConditionStart])
-	if !isNumber {
-		return append(one, []byte(key))
-	}
-	one[ConditionStart] = []byte("1")
-	return slices.Concat(one, [][]byte{[]byte(key), []byte(">")}, condition[ConditionStart+1+2*n:])
-}
-
 // ConditionStart is the position of the arguments of a condition behind the two numbers.
 const ConditionStart = 3
 

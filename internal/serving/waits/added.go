@@ -48,7 +48,7 @@ func (w *Waits) NoteAdditions(t uint32, commands []request.Command, waiter table
 			continue
 		}
 		k := waitKey{t, c.Database, string(c.Args[1])}
-		if queue := w.keys[k]; queue == nil || queue.rivals[""] == 0 || counts[k] == maxAdditionsToOne {
+		if counts[k] == maxAdditionsToOne || !w.hasReaders(k) {
 			continue
 		}
 		size := 0
@@ -64,6 +64,12 @@ func (w *Waits) NoteAdditions(t uint32, commands []request.Command, waiter table
 		return waiter
 	}
 	return &additionWaiter{waiter, w, list}
+}
+
+// hasReaders reports whether a client waits for a key in XREAD.
+func (w *Waits) hasReaders(k waitKey) bool {
+	waiting := w.keys[k]
+	return waiting != nil && slices.ContainsFunc(waiting.lines, func(l *line) bool { return l.stake == nil })
 }
 
 // CountLookups implements tablet.LookupCounter.
@@ -86,20 +92,30 @@ func (w *additionWaiter) Ended(o request.Outcome, replies [][]byte) {
 	w.Waiter.Ended(o, replies)
 }
 
-// tellAdded answers the readers that wait for an added entry. changed are the changes of this turn; the retry of an old write has none.
-// It returns what is left of room, which bounds the bytes of the answers.
-func (w *Waits) tellAdded(a addition, changed []Change, room int) int {
-	queue := w.keys[a.key]
-	if queue == nil || queue.rivals[""] == 0 || !slices.Contains(changed, Change{waitKey: a.key}) {
-		return room
+// tellAdded answers the readers that wait for the added entries. changed are the changes of this turn; the retry of an old write has none.
+func (w *Waits) tellAdded(added []addition, changed []Change) {
+	if len(added) == 0 {
+		return
 	}
-	answer := a.entry.Answer()
-	for _, q := range queue.list {
-		if len(answer) <= room && !q.ended && q.claim.rivals == "" && a.entry.Ends(q.commands[0].Args) {
-			room -= len(answer)
-			w.remove(q)
-			q.waiter.Ended(request.Done, [][]byte{answer})
+	isChanged := map[Change]bool{}
+	for _, change := range changed {
+		isChanged[change] = true
+	}
+	room := maxTold
+	for _, a := range added {
+		if !isChanged[Change{waitKey: a.key}] || !w.hasReaders(a.key) {
+			continue
+		}
+		answer := a.entry.Answer()
+		for _, l := range slices.Clone(w.keys[a.key].lines) {
+			if l.stake != nil || len(l.places) == 0 || !a.entry.Ends(l.places[0].part().Args) {
+				continue
+			}
+			for ; len(l.places) > 0 && len(answer) <= room; room -= len(answer) {
+				q := l.places[0].wait
+				w.remove(q)
+				q.waiter.Ended(request.Done, [][]byte{answer})
+			}
 		}
 	}
-	return room
 }

@@ -1,7 +1,7 @@
 package waits
 
 import (
-	"bytes"
+	"container/list"
 	"slices"
 	"time"
 
@@ -22,203 +22,225 @@ const promiseLasts = time.Second
 // just after its reply, and a shorter timeout would then hide that element.
 const declineWithin = 100 * time.Millisecond
 
-// promise is a promise to a client.
-type promise struct {
-	ends time.Duration
-	to   string // claim.text
-}
+// maxLooks bounds the keys of a condition that grant evaluates one by one, and those that reserve evaluates.
+const maxLooks = 1024
 
-// claim holds the keys of which a client wants an element.
-type claim struct {
-	keys   []waitKey
+// stakeName names the clients that compete for the elements of a key.
+type stakeName struct {
+	waitKey
 	rivals string // see eval.Rivals
-	text   string // the arguments of the condition; equal conditions have the same
 }
 
-// claimOf returns the claim of a condition.
-func claimOf(t uint32, condition *request.Command) claim {
-	cl := claim{rivals: eval.Rivals(condition.Args), text: string(bytes.Join(condition.Args[eval.ConditionStart:], []byte{0}))}
-	condition.EachKey(func(database uint8, key []byte) bool {
-		if k := (waitKey{t, database, string(key)}); !slices.Contains(cl.keys, k) {
-			cl.keys = append(cl.keys, k)
-		}
-		return true
-	})
-	return cl
+// stake holds the interest of such clients in the key. It exists while some of them wait or have a promise.
+type stake struct {
+	name     stakeName
+	lines    int // in which they wait
+	promises []*promise
 }
 
-// conditionOf returns the condition of a command that waits for data. ok is false for all other commands.
-func conditionOf(commands []request.Command) (condition request.Command, ok bool) {
-	cmd := &commands[0]
-	if len(commands) > 1 || !cmd.Waits() {
-		return request.Command{}, false
-	}
-	condition = request.NewCommand(cmd.Spec.Blocking.Condition(cmd.Args, 0, 0)...)
-	condition.Database = cmd.Database
-	return condition, true
+// promise is the promise of an element to a client.
+type promise struct {
+	to    conditionName
+	ends  time.Duration
+	entry *list.Element // in Waits.promises
+	stake *stake
+	index int // in stake.promises
 }
 
-// promised returns the number of elements that are promised to rivals.
-func (w *Waits) promised(cl claim) (n int) {
-	if cl.rivals == "" {
-		return 0
+func (p *promise) setIndex(i int) { p.index = i }
+
+// stakeOf returns the stake in the key at position i of a condition. It creates the stake if there is none.
+func (w *Waits) stakeOf(c *condition, i int) *stake {
+	name := stakeName{c.keys[i], c.rivals}
+	s := w.stakes[name]
+	if s == nil {
+		s = &stake{name: name}
+		w.stakes[name] = s
 	}
-	for _, k := range cl.keys {
-		if queue := w.keys[k]; queue != nil {
-			n += len(queue.promises[cl.rivals])
-		}
-	}
-	return n
+	return s
 }
 
-// promise notes that a client is about to take an element.
-func (w *Waits) promise(t uint32, condition *request.Command, cl claim) {
-	if cl.rivals == "" || len(cl.keys) == 0 || len(w.told) >= Limit {
-		return
-	}
-	queue := w.queue(w.source(t, condition, cl))
-	if queue.promises == nil {
-		queue.promises = map[string][]promise{}
-	}
-	end := w.node.Now + w.node.Links.Wait(promiseLasts, 2)
-	queue.promises[cl.rivals] = append(queue.promises[cl.rivals], promise{end, cl.text})
-	if queue.lookAt == 0 {
-		w.lookLater(queue, end)
+// dropStake forgets a stake if it is empty.
+func (w *Waits) dropStake(s *stake) {
+	if s.lines == 0 && len(s.promises) == 0 {
+		delete(w.stakes, s.name)
 	}
 }
 
-// maxSources bounds the keys that source looks at.
-const maxSources = 16
+// promisedAt returns how many elements of the key at position i of a condition are promised to rivals.
+func (w *Waits) promisedAt(c *condition, i int) int {
+	if s := w.stakes[stakeName{c.keys[i], c.rivals}]; s != nil {
+		return len(s.promises)
+	}
+	return 0
+}
 
-// source returns the key of which a client will take an element: the first one with an element that is not promised.
-func (w *Waits) source(t uint32, condition *request.Command, cl claim) waitKey {
-	for _, k := range cl.keys[:min(len(cl.keys)-1, maxSources)] {
-		one := request.NewCommand(eval.ConditionOn(condition.Args, k.key)...)
-		one.Database = condition.Database
-		ready, o := w.check(&wait{tablet: t, commands: []request.Command{one}})
-		if o == request.Done && ready > w.promised(claim{keys: []waitKey{k}, rivals: cl.rivals}) {
-			return k
+// interest returns whether rivals wait for any key of a condition, and how many elements of its keys are promised to rivals.
+func (w *Waits) interest(c *condition) (awaited bool, promised int) {
+	for _, k := range c.keys {
+		if s := w.stakes[stakeName{k, c.rivals}]; s != nil {
+			awaited, promised = awaited || s.lines > 0, promised+len(s.promises)
 		}
 	}
-	return cl.keys[len(cl.keys)-1]
+	return awaited, promised
 }
 
-// endPromise ends the promise of a client that has tried to take an element, and tells others of those that it has left, or has put
-// back. The last promise to equal clients ends first: an older one may be that of a client that has gone.
-func (w *Waits) endPromise(cl claim) {
-	for _, k := range cl.keys {
-		queue := w.keys[k]
-		if queue == nil {
-			continue
+// grant reports whether a client should try its command, given the result of its whole condition. If so, it promises the client an element
+// of the first key that has a free one. Beyond maxLooks keys it only compares the sums, and books the promise on the last key.
+func (w *Waits) grant(c *condition, ready int) bool {
+	if ready <= 0 || ready == eval.ForAll || c.rivals == "" {
+		return ready > 0
+	}
+	for i := range min(len(c.keys), maxLooks) {
+		elements := ready
+		if len(c.keys) > 1 {
+			elements, _ = w.check(c.tablet, c.part(i)) // the whole condition has not failed
 		}
-		list := queue.promises[cl.rivals]
-		if i := lastPromise(list, cl.text); i >= 0 {
-			queue.promises[cl.rivals] = slices.Delete(list, i, i+1)
-			break
-		}
-	}
-	for _, k := range cl.keys {
-		if queue := w.keys[k]; queue != nil {
-			w.wake(queue)
-		}
-	}
-}
-
-func lastPromise(list []promise, to string) int {
-	for i := len(list) - 1; i >= 0; i-- {
-		if list[i].to == to {
-			return i
-		}
-	}
-	return -1
-}
-
-// expirePromises ends the promises that have lasted too long, and returns when the next one ends.
-func (queue *waitQueue) expirePromises(now time.Duration) (next time.Duration) {
-	next = tablet.Never
-	for rivals, list := range queue.promises {
-		list = slices.DeleteFunc(list, func(p promise) bool { return p.ends <= now })
-		queue.promises[rivals] = list
-		if len(list) == 0 {
-			delete(queue.promises, rivals)
-		} else {
-			next = min(next, list[0].ends)
-		}
-	}
-	return next
-}
-
-// MustYield reports whether the elements that a command would find are for clients that have waited longer, and perhaps come just
-// before it in the log. Otherwise its client may take one, and has a promise from now on.
-func (w *Waits) MustYield(t uint32, commands []request.Command) bool {
-	if len(w.keys) == 0 {
-		return false
-	}
-	if len(commands) > 1 {
-		return w.hasRivals(t, commands)
-	}
-	condition, ok := conditionOf(commands)
-	if !ok {
-		return false
-	}
-	cl := claimOf(t, &condition)
-	if w.awaited(cl) {
-		return true
-	}
-	if promised := w.promised(cl); promised > 0 {
-		if ready, o := w.check(&wait{tablet: t, commands: []request.Command{condition}}); o == request.Done && ready <= promised {
-			return true
-		}
-		w.promise(t, &condition, cl)
-	}
-	return false
-}
-
-// hasRivals reports whether other clients wait for, or have a promise of, what one of the commands would take.
-func (w *Waits) hasRivals(t uint32, commands []request.Command) bool {
-	for i := range commands {
-		if condition, ok := conditionOf(commands[i : i+1]); ok {
-			if cl := claimOf(t, &condition); w.awaited(cl) || w.promised(cl) > 0 {
+		for elements > w.promisedAt(c, i) {
+			if w.reserve(c, i) {
 				return true
 			}
 		}
 	}
-	return false
+	_, promised := w.interest(c)
+	return len(c.keys) > maxLooks && ready > promised && w.reserve(c, len(c.keys)-1)
 }
 
-// awaited reports whether rivals wait.
-func (w *Waits) awaited(cl claim) bool {
-	return cl.rivals != "" && slices.ContainsFunc(cl.keys, func(k waitKey) bool {
-		queue := w.keys[k]
-		return queue != nil && queue.rivals[cl.rivals] > 0
-	})
+// reserve promises a free element of the key at position at to a client, and returns true.
+//
+// But another key of the client may have more promises than elements, because a rival has taken from a key of higher priority, or LPOP has
+// come first. The client with such a promise will probably take this element. Then reserve moves that promise here, and returns false.
+func (w *Waits) reserve(c *condition, at int) bool {
+	looks := 0
+	for i, k := range c.keys {
+		other := w.stakes[stakeName{k, c.rivals}]
+		if other == nil || len(other.promises) == 0 || k == c.keys[at] {
+			continue
+		}
+		if looks++; looks > maxLooks {
+			break
+		}
+		if ready, o := w.check(c.tablet, c.part(i)); o == request.Done && ready < len(other.promises) {
+			p := other.promises[len(other.promises)-1]
+			w.unbook(p)
+			p.book(w.stakeOf(c, at))
+			return false
+		}
+	}
+	if w.promises.Len() < Limit {
+		p := &promise{to: nameOf(c.tablet, &c.Command), ends: w.node.Now + w.node.Links.Wait(promiseLasts, 2)}
+		p.entry, w.promised[p.to] = w.promises.PushBack(p), append(w.promised[p.to], p)
+		p.book(w.stakeOf(c, at))
+	}
+	return true
+}
+
+// book counts a promise against the elements of a key.
+func (p *promise) book(s *stake) {
+	p.stake, p.index, s.promises = s, len(s.promises), append(s.promises, p)
+}
+
+// unbook undoes book.
+func (w *Waits) unbook(p *promise) {
+	p.stake.promises = removeAt(p.stake.promises, p.index)
+	w.dropStake(p.stake)
+}
+
+// endPromise ends the promise of a client that has tried or declined, and returns the key of its element. ok is false if there is no promise.
+// The last promise to equal clients ends first: an older one may be that of a client that has gone.
+func (w *Waits) endPromise(to conditionName) (k waitKey, ok bool) {
+	equal := w.promised[to]
+	if len(equal) == 0 {
+		return waitKey{}, false
+	}
+	last := len(equal) - 1
+	p := equal[last]
+	return w.forget(p, slices.Delete(equal, last, last+1)), true
+}
+
+// forget ends a promise, and returns the key of its element. others are the remaining promises to equal clients.
+func (w *Waits) forget(p *promise, others []*promise) waitKey {
+	if w.promised[p.to] = others; len(others) == 0 {
+		delete(w.promised, p.to)
+	}
+	w.promises.Remove(p.entry)
+	w.unbook(p)
+	return p.stake.name.waitKey
+}
+
+// decline passes the element that was promised to a client on to the next one.
+func (w *Waits) decline(to conditionName) {
+	if k, ok := w.endPromise(to); ok {
+		w.wake(k)
+	}
+}
+
+// oldestPromise returns nil if there is no promise.
+func (w *Waits) oldestPromise() *promise {
+	if first := w.promises.Front(); first != nil {
+		return first.Value.(*promise)
+	}
+	return nil
+}
+
+// expirePromises ends the promises that have lasted too long, and returns the keys of their elements.
+func (w *Waits) expirePromises() (freed []Change) {
+	for p := w.oldestPromise(); p != nil && p.ends <= w.node.Now; p = w.oldestPromise() {
+		equal := w.promised[p.to]
+		equal[0] = nil
+		freed = append(freed, Change{waitKey: w.forget(p, equal[1:])})
+	}
+	return freed
+}
+
+// MustYield reports whether the elements that a command would find are for clients that have waited longer, and perhaps come just
+// before it in the log. Otherwise its client may take one. If rivals have promises, it has one too from now on.
+func (w *Waits) MustYield(t uint32, commands []request.Command) bool {
+	if len(w.stakes) == 0 {
+		return false
+	}
+	for i := range commands {
+		question, ok := questionOf(&commands[i])
+		if !ok {
+			continue
+		}
+		c := newCondition(t, question)
+		switch awaited, promised := w.interest(&c); {
+		case awaited || promised > 0 && len(commands) > 1:
+			return true
+		case promised > 0:
+			ready, o := w.check(t, question)
+			return o == request.Done && !w.grant(&c, ready)
+		}
+	}
+	return false
 }
 
 // attemptWaiter is the tablet.Waiter of an attempt to take an element.
 type attemptWaiter struct {
 	tablet.Waiter
 	waits *Waits
-	claim claim
+	name  conditionName
 }
 
 // Ended implements tablet.Waiter.
 func (w *attemptWaiter) Ended(o request.Outcome, replies [][]byte) {
-	w.waits.tried = append(w.waits.tried, w.claim)
+	w.waits.tried = append(w.waits.tried, w.name)
 	w.Waiter.Ended(o, replies)
 }
 
 // NoteAttempt returns the waiter for a write. If that is an attempt to take an element, the promise ends with it.
 func (w *Waits) NoteAttempt(t uint32, commands []request.Command, waiter tablet.Waiter) tablet.Waiter {
-	if len(w.told) == 0 {
+	if len(w.promised) == 0 || len(commands) > 1 {
 		return waiter
 	}
-	condition, ok := conditionOf(commands)
+	question, ok := questionOf(&commands[0])
 	if !ok {
 		return waiter
 	}
-	cl := claimOf(t, &condition)
-	if w.promised(cl) == 0 {
+	name := nameOf(t, &question)
+	if w.promised[name] == nil {
 		return waiter
 	}
-	return &attemptWaiter{waiter, w, cl}
+	return &attemptWaiter{waiter, w, name}
 }

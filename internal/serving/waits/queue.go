@@ -2,7 +2,7 @@ package waits
 
 import (
 	"cmp"
-	"slices"
+	"container/heap"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/ident"
@@ -10,96 +10,121 @@ import (
 	"github.com/quorddb/quord/internal/replica/tablet"
 )
 
-// waitQueue holds the conditions on one key, the client that waits for the longest time first.
-type waitQueue struct {
-	key   waitKey
-	list  []*wait
-	ended int // number of ended ones in list, less than half
-	// texts and rivals count the others by wait.text and claim.rivals.
-	texts, rivals map[string]int
-	// promises holds the promises to clients, in the order in which they end, by claim.rivals.
-	promises map[string][]promise
-	lookAt   time.Duration // when the first promise ends; 0 if the queue is not in Waits.told
+// wait is a condition that does not hold yet.
+type wait struct {
+	condition
+	since  time.Duration // when the client began to wait
+	number uint64        // orders the waits with the same since
+	until  time.Duration
+	places []place // one for each key
+	ticket string  // see eval.Ticket
+	waiter tablet.Waiter
+	from   ident.NodeID // the node that waits
+	index  int          // in Waits.ends
+	ended  bool
 }
 
-// add adds a condition.
-func (queue *waitQueue) add(q *wait) {
-	at, _ := slices.BinarySearchFunc(queue.list, q.since, func(o *wait, since time.Duration) int {
-		return cmp.Or(cmp.Compare(o.since, since), -1) // behind those of the same time
-	})
-	queue.list = slices.Insert(queue.list, at, q)
-	if queue.texts == nil {
-		queue.texts, queue.rivals = map[string]int{}, map[string]int{}
-	}
-	queue.texts[q.claim.text]++
-	queue.rivals[q.claim.rivals]++
+func (q *wait) before(other *wait) bool { return q.until < other.until }
+func (q *wait) setIndex(i int)          { q.index = i }
+
+// bySeniority orders waits, that of the client that has waited longest first.
+func bySeniority(a, b *wait) int {
+	return cmp.Or(cmp.Compare(a.since, b.since), cmp.Compare(a.number, b.number))
 }
 
-// remove removes a condition that has ended. Thousands may end at once, so the list is shortened only if half of it has ended. wake may
-// still use the old one.
-func (queue *waitQueue) remove(q *wait) {
-	decrease(queue.texts, q.claim.text)
-	decrease(queue.rivals, q.claim.rivals)
-	queue.ended++
-	if 2*queue.ended < len(queue.list) {
-		return
+// queue holds the waits for one key.
+type queue struct {
+	key    waitKey
+	lines  []*line
+	locked bool // the queue is in Waits.locked
+}
+
+// line holds the waits that ask the same of one key, whatever their other keys. So one evaluation answers for all of them.
+type line struct {
+	name   conditionName // of their part for this key
+	queue  *queue
+	stake  *stake // nil if the clients are no rivals
+	places heapOf[*place]
+	index  int // in queue.lines
+}
+
+func (l *line) setIndex(i int) { l.index = i }
+
+// place is the entry of a wait in a line.
+type place struct {
+	wait  *wait
+	line  *line
+	key   int // position among the keys of the wait
+	index int // in line.places
+}
+
+func (p *place) before(other *place) bool { return bySeniority(p.wait, other.wait) < 0 }
+func (p *place) setIndex(i int)           { p.index = i }
+
+// part returns the condition of the wait for the key of the line alone.
+func (p *place) part() request.Command { return p.wait.part(p.key) }
+
+// add adds a wait to a line at each of its keys.
+func (w *Waits) add(q *wait) {
+	w.begun++
+	q.number, q.places = w.begun, make([]place, len(q.keys))
+	for i := range q.places {
+		l := w.lineOf(&q.condition, i)
+		q.places[i] = place{wait: q, line: l, key: i}
+		heap.Push(&l.places, &q.places[i])
 	}
-	others := make([]*wait, 0, len(queue.list)-queue.ended)
-	for _, o := range queue.list {
-		if !o.ended {
-			others = append(others, o)
+	heap.Push(&w.ends, q)
+	if q.ticket != "" {
+		w.tickets[q.ticket] = q
+	}
+}
+
+// lineOf returns the line for the key at position i of a condition. It creates the line if there is none.
+func (w *Waits) lineOf(c *condition, i int) *line {
+	part, k := c.part(i), c.keys[i]
+	name := nameOf(c.tablet, &part)
+	if l := w.lines[name]; l != nil {
+		return l
+	}
+	waiting := w.keys[k]
+	if waiting == nil {
+		waiting = &queue{key: k}
+		w.keys[k] = waiting
+	}
+	l := &line{name: name, queue: waiting, index: len(waiting.lines)}
+	w.lines[name], waiting.lines = l, append(waiting.lines, l)
+	if c.rivals != "" {
+		l.stake = w.stakeOf(c, i)
+		l.stake.lines++
+	}
+	return l
+}
+
+// remove ends a wait without an answer.
+func (w *Waits) remove(q *wait) {
+	q.ended = true
+	heap.Remove(&w.ends, q.index)
+	if w.tickets[q.ticket] == q {
+		delete(w.tickets, q.ticket)
+	}
+	for i := range q.places {
+		p := &q.places[i]
+		heap.Remove(&p.line.places, p.index)
+		if len(p.line.places) == 0 {
+			w.dropLine(p.line)
 		}
 	}
-	queue.list, queue.ended = others, 0
 }
 
-func decrease(counts map[string]int, text string) {
-	if counts[text]--; counts[text] == 0 {
-		delete(counts, text)
+// dropLine forgets an empty line, and its queue if that has no other.
+func (w *Waits) dropLine(l *line) {
+	delete(w.lines, l.name)
+	l.queue.lines = removeAt(l.queue.lines, l.index)
+	if len(l.queue.lines) == 0 {
+		delete(w.keys, l.queue.key)
 	}
-}
-
-// wait is one condition.
-type wait struct {
-	tablet   uint32
-	commands []request.Command // one internal command
-	since    time.Duration     // when the client began to wait
-	until    time.Duration
-	claim    claim
-	ticket   string // see command.Ticket
-	waiter   tablet.Waiter
-	from     ident.NodeID // the node that waits
-	index    int          // in Waits.ends
-	ended    bool
-}
-
-// waitHeap sorts conditions by the time at which they end.
-type waitHeap []*wait
-
-// Len implements heap.Interface.
-func (h waitHeap) Len() int { return len(h) }
-
-// Less implements heap.Interface.
-func (h waitHeap) Less(i, j int) bool { return h[i].until < h[j].until }
-
-// Swap implements heap.Interface.
-func (h waitHeap) Swap(i, j int) {
-	h[i], h[j] = h[j], h[i]
-	h[i].index, h[j].index = i, j
-}
-
-// Push implements heap.Interface.
-func (h *waitHeap) Push(x any) {
-	w := x.(*wait)
-	w.index = len(*h)
-	*h = append(*h, w)
-}
-
-// Pop implements heap.Interface.
-func (h *waitHeap) Pop() any {
-	last := len(*h) - 1
-	w := (*h)[last]
-	(*h)[last] = nil
-	*h = (*h)[:last]
-	return w
+	if l.stake != nil {
+		l.stake.lines--
+		w.dropStake(l.stake)
+	}
 }

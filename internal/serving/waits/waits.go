@@ -7,31 +7,32 @@
 // When elements come, as many clients are told as there are elements, in the order in which they began to wait. Each of them has a
 // promise for an element (promises.go).
 //
+// A change of a key costs one evaluation of that key for each line of its queue (queue.go), however many clients wait and whatever their
+// other keys are. That suffices because of this invariant: between two turns, no client waits for a key with an element that it could take
+// and that is not promised. So the leader looks at a key when it has changed, and when a promise of one of its elements has ended.
+//
 // A client with keys in several tablets asks each of their leaders, and withdraws the other questions when one is answered.
 //
 // Concurrency: One goroutine uses a Waits. Only Idle and Note may run on several at once, while no other method does.
 package waits
 
 import (
-	"bytes"
-	"cmp"
 	"container/heap"
+	"container/list"
 	"slices"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/ident"
-	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
-	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/serving"
 	"github.com/quorddb/quord/internal/serving/router"
 )
 
 const (
-	// Limit bounds the conditions that wait at this node.
+	// Limit bounds the conditions that wait at this node, and also the promises.
 	Limit = 1 << 17
 	// maxWait is the longest time until the answer. Then the node asks again.
 	maxWait = router.MaxWait
@@ -41,106 +42,77 @@ const (
 type Waits struct {
 	serving.Passive
 	node    *serving.Host
-	keys    map[waitKey]*waitQueue
-	ends    waitHeap
+	keys    map[waitKey]*queue
+	lines   map[conditionName]*line
+	ends    heapOf[*wait]
 	tickets map[string]*wait // the conditions that a client may withdraw
-	changed []Change         // since the last turn
-	told    []*waitQueue     // queues with promises, by the time at which the first of them ends
-	tried   []claim          // of clients that have tried to take an element since the last turn
-	added   []addition       // since the last turn
+	begun   uint64           // the number of the latest wait
+
+	stakes   map[stakeName]*stake
+	promises *list.List                   // of *promise, the oldest first
+	promised map[conditionName][]*promise // by the condition of their clients, the oldest first
+
+	changed []Change        // since the last turn
+	tried   []conditionName // of clients that have tried to take an element since the last turn
+	added   []addition      // since the last turn
+	locked  []*queue        // whose key a transaction held when it had to be evaluated; the next turn tries again
 }
 
 // New returns a Waits without conditions.
 func New(node *serving.Host) Waits {
-	return Waits{node: node, tickets: map[string]*wait{}}
+	return Waits{
+		node: node, keys: map[waitKey]*queue{}, lines: map[conditionName]*line{}, tickets: map[string]*wait{},
+		stakes: map[stakeName]*stake{}, promises: list.New(), promised: map[conditionName][]*promise{},
+	}
 }
 
 // Len returns the number of conditions that wait.
 func (w *Waits) Len() int { return len(w.ends) }
 
 // Idle reports whether no client waits or has a promise.
-func (w *Waits) Idle() bool { return len(w.keys) == 0 }
-
-// queue returns the queue of a key.
-func (w *Waits) queue(k waitKey) *waitQueue {
-	if w.keys == nil {
-		w.keys = map[waitKey]*waitQueue{}
-	}
-	queue := w.keys[k]
-	if queue == nil {
-		queue = &waitQueue{key: k}
-		w.keys[k] = queue
-	}
-	return queue
-}
-
-// lookLater puts a queue into told.
-func (w *Waits) lookLater(queue *waitQueue, at time.Duration) {
-	queue.lookAt = at
-	i, _ := slices.BinarySearchFunc(w.told, at, func(o *waitQueue, at time.Duration) int { return cmp.Or(cmp.Compare(o.lookAt, at), -1) })
-	w.told = slices.Insert(w.told, i, queue)
-}
-
-// drop forgets a queue that has no content.
-func (w *Waits) drop(queue *waitQueue) {
-	if len(queue.list) == 0 && queue.lookAt == 0 && w.keys[queue.key] == queue {
-		delete(w.keys, queue.key)
-	}
-}
-
-type waitKey struct {
-	tablet   uint32
-	database uint8
-	key      string
-}
-
-// Change is a change of a key for which clients wait.
-type Change struct {
-	waitKey
-	all bool // all keys of the database may have changed
-}
+func (w *Waits) Idle() bool { return len(w.keys) == 0 && len(w.stakes) == 0 }
 
 // Await answers a condition, at once or when it holds. The client has already waited for some time, and the answer comes after
 // another wait at the latest. A negative limit declines a promise, because the client has gone or takes no element
 // here. The limit eval.Withdrawn ends the condition with the same ticket.
 func (w *Waits) Await(t uint32, r *tablet.Request, limit, waited time.Duration) request.Outcome {
-	if len(w.ends) >= Limit && limit >= 0 {
+	cmd := r.Commands[0]
+	ticket := eval.Ticket(cmd.Args)
+	if limit < 0 {
+		if limit != eval.Withdrawn {
+			w.decline(nameOf(t, &cmd))
+		} else if open := w.tickets[ticket]; open != nil {
+			w.answer(open, false, request.Done)
+		}
+		reply(r.Waiter, false, request.Done)
+		return request.Accepted
+	}
+	if len(w.ends) >= Limit {
 		return request.QueueFull
 	}
 	q := &wait{
-		tablet: t, commands: r.Commands[:1], claim: claimOf(t, &r.Commands[0]), waiter: r.Waiter, from: r.From,
+		condition: newCondition(t, cmd), ticket: ticket, waiter: r.Waiter, from: r.From,
 		since: w.node.Now - waited, until: w.node.Now + min(limit, maxWait),
-	}
-	ticket := eval.Ticket(r.Commands[0].Args)
-	if limit < 0 {
-		if limit != eval.Withdrawn {
-			w.endPromise(q.claim)
-		} else if open := w.tickets[ticket]; open != nil {
-			w.answer(open, 0, request.Done)
-		}
-		w.reply(q, 0, request.Done)
-		return request.Accepted
 	}
 	if w.cutOff(q) {
 		return request.NoMajority
 	}
-	ready, o := w.check(q)
-	if ready > w.promised(q.claim) || o != request.Done {
-		w.reply(q, ready, o)
+	ready, o := w.check(t, cmd)
+	if o != request.Done || w.grant(&q.condition, ready) {
+		reply(q.waiter, true, o)
 		return request.Accepted
 	}
 	if ready > 0 {
+		if len(q.keys) > maxLooks { // grant may have overlooked an element
+			q.until = w.node.Now
+		}
 		q.until = max(q.until, w.node.Now+w.node.Links.Wait(declineWithin, 2))
 	}
-	q.remember()
-	for _, k := range q.claim.keys {
-		w.queue(k).add(q)
-	}
-	heap.Push(&w.ends, q)
+	own, _ := request.Clone(r.Commands[:1]) // the arguments alias a buffer
+	q.Command = own[0]
+	eval.HasWaited(q.Args)
+	w.add(q)
 	w.hasten(q, ready)
-	if ticket != "" {
-		q.ticket, w.tickets[ticket] = ticket, q
-	}
 	return request.Accepted
 }
 
@@ -155,186 +127,36 @@ func (w *Waits) hasten(q *wait, result int) {
 	}
 }
 
-// remember copies the arguments of a condition, which aliased a buffer.
-func (q *wait) remember() {
-	cmd := q.commands[0]
-	args := make([][]byte, len(cmd.Args))
-	for i, a := range cmd.Args {
-		args[i] = bytes.Clone(a)
-	}
-	eval.HasWaited(args)
-	cmd.Args = args
-	q.commands = []request.Command{cmd}
-}
-
-// check evaluates a condition.
-func (w *Waits) check(q *wait) (ready int, o request.Outcome) {
-	g := w.node.Replica(q.tablet)
-	if g == nil || !g.Leading() {
-		return 0, request.NotLeader
-	}
-	reply, o := g.Peek(w.node.Now, q.commands)
-	if o != request.Done {
-		return 0, o
-	}
-	v, _, err := resp.Parse(reply)
-	if err != nil || v.Kind != ':' {
-		return 1, request.Done // an error, which the client's command will report
-	}
-	n, _ := resp.ParseInt(v.Text)
-	return int(n), request.Done
-}
-
-// answer ends a condition that waits.
-func (w *Waits) answer(q *wait, ready int, o request.Outcome) {
+// answer ends a wait.
+func (w *Waits) answer(q *wait, ready bool, o request.Outcome) {
 	if !q.ended {
 		w.remove(q)
-		w.reply(q, ready, o)
+		reply(q.waiter, ready, o)
 	}
 }
 
-// remove removes a condition that waits.
-func (w *Waits) remove(q *wait) {
-	q.ended = true
-	heap.Remove(&w.ends, q.index)
-	if w.tickets[q.ticket] == q {
-		delete(w.tickets, q.ticket)
-	}
-	for _, k := range q.claim.keys {
-		queue := w.keys[k]
-		queue.remove(q)
-		w.drop(queue)
-	}
-}
-
-// reply tells a client whether an element is ready, which is then promised to it.
-func (w *Waits) reply(q *wait, ready int, o request.Outcome) {
-	if o != request.Done {
-		q.waiter.Ended(o, nil)
-		return
-	}
-	if ready > 0 {
-		w.promise(q.tablet, &q.commands[0], q.claim)
-	}
-	q.waiter.Ended(o, [][]byte{resp.AppendInt(nil, int64(min(ready, 1)))})
-}
-
-// Note appends a change of a tablet's key to list, if it may end a wait.
-func (w *Waits) Note(list []Change, t uint32, change statemachine.Change) []Change {
+// reply tells a client whether it should try its command, or that its question has failed.
+func reply(to tablet.Waiter, ready bool, o request.Outcome) {
 	switch {
-	case change.Key == nil:
-		return append(list, Change{waitKey: waitKey{t, change.Database, ""}, all: true})
-	case command.EndsWaits(change.Kind, change.Grown):
-		if k := (waitKey{t, change.Database, string(change.Key)}); w.keys[k] != nil {
-			return append(list, Change{waitKey: k})
-		}
-	}
-	return list
-}
-
-// Changed keeps the changes that Note has collected for the next call of Wake.
-func (w *Waits) Changed(list []Change) { w.changed = append(w.changed, list...) }
-
-// Wake ends the promises of clients that have tried to take an element in this turn, and tells others of its changes, which
-// are now visible.
-func (w *Waits) Wake() {
-	tried, changed, added := w.tried, w.changed, w.added
-	w.tried, w.changed, w.added = nil, nil, nil
-	room := maxTold
-	for _, a := range added {
-		room = w.tellAdded(a, changed, room)
-	}
-	for _, cl := range tried {
-		w.endPromise(cl)
-	}
-	woken := map[Change]bool{}
-	for _, change := range changed {
-		if woken[change] {
-			continue
-		}
-		woken[change] = true
-		if change.all {
-			w.wakeDatabase(change.tablet, change.database)
-		} else if queue := w.keys[change.waitKey]; queue != nil {
-			w.wake(queue)
-		}
-	}
-}
-
-// wakeDatabase looks at all conditions on a database of a tablet.
-func (w *Waits) wakeDatabase(t uint32, database uint8) {
-	w.recheck(func(q *wait) bool { return q.claim.keys[0].tablet == t && q.claim.keys[0].database == database })
-}
-
-// Recheck ends the conditions on keys that a split has moved to another tablet.
-func (w *Waits) Recheck(t uint32) { w.recheck(func(q *wait) bool { return q.tablet == t }) }
-
-// recheck looks at all conditions for which fn returns true.
-func (w *Waits) recheck(fn func(q *wait) bool) {
-	for _, q := range slices.Clone(w.ends) {
-		if !fn(q) {
-			continue
-		}
-		ready, o := w.check(q)
-		if ready > w.promised(q.claim) || o != request.Done {
-			w.answer(q, ready, o)
-		}
-		w.hasten(q, ready)
-	}
-}
-
-// wake tells as many clients as there are elements at a key that are not promised yet.
-func (w *Waits) wake(queue *waitQueue) {
-	if len(queue.list) == 0 {
-		return
-	}
-	type result struct {
-		ready   int
-		outcome request.Outcome
-		failed  bool // so do all later conditions with this text
-	}
-	results, failed := map[string]*result{}, 0
-	for _, q := range queue.list {
-		if q.ended {
-			continue
-		}
-		r := results[q.claim.text]
-		if r == nil {
-			r = &result{}
-			r.ready, r.outcome = w.check(q)
-			results[q.claim.text] = r
-		}
-		switch {
-		case r.failed:
-		case r.ready < 0:
-			w.hasten(q, r.ready)
-		case r.outcome == request.Done && r.ready <= w.promised(q.claim):
-			r.failed = true
-			if failed++; failed == len(queue.texts) {
-				return
-			}
-		default:
-			w.answer(q, r.ready, r.outcome)
-		}
+	case o != request.Done:
+		to.Ended(o, nil)
+	case ready:
+		to.Ended(o, [][]byte{resp.AppendInt(nil, 1)})
+	default:
+		to.Ended(o, [][]byte{resp.AppendInt(nil, 0)})
 	}
 }
 
 // Tick ends the conditions that have waited long enough, and the promises of clients that have not tried to take an element.
 func (w *Waits) Tick() {
-	now := w.node.Now
-	for len(w.ends) > 0 && w.ends[0].until <= now {
-		w.answer(w.ends[0], 0, request.Done)
-	}
-	for len(w.told) > 0 && w.told[0].lookAt <= now {
-		queue := w.told[0]
-		w.told = w.told[1:]
-		queue.lookAt = 0
-		if next := queue.expirePromises(now); next < tablet.Never {
-			w.lookLater(queue, next)
+	for len(w.ends) > 0 && w.ends[0].until <= w.node.Now {
+		q, o := w.ends[0], request.Done
+		if slices.ContainsFunc(q.places, func(p place) bool { return p.line.queue.locked }) { // the key may have data
+			o = request.Locked
 		}
-		w.wake(queue)
-		w.drop(queue)
+		w.answer(q, false, o)
 	}
+	w.wakeAll(w.expirePromises())
 }
 
 // Next returns when Tick has something to do.
@@ -343,8 +165,8 @@ func (w *Waits) Next() time.Duration {
 	if len(w.ends) > 0 {
 		next = w.ends[0].until
 	}
-	if len(w.told) > 0 {
-		next = min(next, w.told[0].lookAt)
+	if p := w.oldestPromise(); p != nil {
+		next = min(next, p.ends)
 	}
 	return next
 }
@@ -370,7 +192,7 @@ func (w *Waits) cutOff(q *wait) bool {
 func (w *Waits) end(o request.Outcome, fn func(q *wait) bool) {
 	for _, q := range slices.Clone(w.ends) {
 		if fn(q) {
-			w.answer(q, 0, o)
+			w.answer(q, false, o)
 		}
 	}
 }
