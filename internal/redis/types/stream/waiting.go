@@ -2,6 +2,9 @@ package stream
 
 import (
 	"bytes"
+	"slices"
+
+	"github.com/zeebo/xxh3"
 
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/eval"
@@ -11,24 +14,37 @@ import (
 // maxVisits bounds the visits of one command in bytes. Each takes visitBytes besides the names of its group and its consumer.
 const maxVisits, visitBytes = 4 << 20, 512
 
-// Visits returns, for an XREADGROUP that waits for new entries, a command for each of its streams that only creates the consumer and sets
-// its idle time to 0. Each reads the consumer's pending entries behind the last but one ID. name stands for the consumer with its group and
-// streams. Visits returns nil for other commands, and if the visits would take more than maxVisits bytes.
-func Visits(args [][]byte) (visits [][][]byte, name string) {
+// Visitor is the consumer of an XREADGROUP that waits for new entries.
+type Visitor struct {
+	group, consumer []byte
+	Streams         [][]byte
+}
+
+// VisitorOf returns the consumer of such a command. ok is false for other commands, and if its visits would take more than maxVisits bytes.
+func VisitorOf(args [][]byte) (v Visitor, ok bool) {
 	if !eval.EqualFold(args[0], "xreadgroup") {
-		return nil, ""
+		return Visitor{}, false
 	}
 	o, problem := parseStreamRead(eval.NewestSyntax, args)
-	if problem != "" || len(o.keys)*(len(o.group)+len(o.consumer)+visitBytes) > maxVisits {
-		return nil, ""
+	ok = problem == "" && len(o.keys)*(len(o.group)+len(o.consumer)+visitBytes) <= maxVisits &&
+		!slices.ContainsFunc(o.ids, func(id []byte) bool { return string(id) != ">" })
+	return Visitor{o.group, o.consumer, o.keys}, ok
+}
+
+// Hash returns a hash of the consumer with its group and its streams, whatever their order.
+func (v *Visitor) Hash(seed uint64) (sum uint64) {
+	seed = xxh3.HashSeed(v.consumer, xxh3.HashSeed(v.group, seed))
+	for _, key := range v.Streams {
+		sum += xxh3.HashSeed(key, seed)
 	}
-	for i, key := range o.keys {
-		if string(o.ids[i]) != ">" {
-			return nil, ""
-		}
-		visits = append(visits, [][]byte{args[0], []byte("group"), o.group, o.consumer, []byte("streams"), key, []byte("18446744073709551615-18446744073709551614")})
-	}
-	return visits, string(resp.AppendCommand(resp.AppendCommand(nil, o.group, o.consumer), o.keys...))
+	return sum
+}
+
+// Visit returns a command that only creates the consumer in some of its streams, and sets its idle time to 0. It reads the consumer's
+// pending entries behind the last but one ID.
+func (v *Visitor) Visit(streams [][]byte) [][]byte {
+	ids := slices.Repeat([][]byte{[]byte("18446744073709551615-18446744073709551614")}, len(streams))
+	return slices.Concat([][]byte{[]byte("xreadgroup"), []byte("group"), v.group, v.consumer, []byte("streams")}, streams, ids)
 }
 
 // Added is the entry of an XADD, for the clients that wait in XREAD. Redis serves them before the next command can remove the entry.
