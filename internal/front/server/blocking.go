@@ -21,7 +21,11 @@ type blocked struct {
 	unblock chan error // receives the error of CLIENT UNBLOCK, which may be blocking.ErrTimeout
 }
 
-// block executes a command that waits for data at most for the given time; 0 means forever.
+// maxCopied is the size of the longest command that is copied, so that its session needs no input buffer while it waits.
+const maxCopied = 1 << 10
+
+// block begins a command that waits for data at most for the given time; 0 means forever. If it has to wait, block sets session.waiting. The
+// command is then the only call of its batch, and the session rests until resume has ended it.
 func (c *session) block(b *batch, spec *eval.Spec, args [][]byte, timeout time.Duration) {
 	k := c.finishEarlier(b)
 	if c.caching != nil {
@@ -40,24 +44,17 @@ func (c *session) block(b *batch, spec *eval.Spec, args [][]byte, timeout time.D
 	if b.refuses(k, slots, spec.IsWrite()) {
 		return
 	}
-	defer b.noteReply(k, slots, spec.IsWrite())
-	s := &waitingSession{c: c, batch: b}
-	c.taker.Consumers = &c.srv.consumers
-	reply, err := c.taker.Take(c.onLoop(), s, args, timeout)
-	if !s.resumed.IsZero() {
-		c.pipeline.Waited()
-		b.resumed = s.resumed
+	s := &waitingSession{c: c, batch: b, slots: slots}
+	if s.copied = k.size <= maxCopied && !c.moreBuffered(); s.copied {
+		own, _ := request.Clone([]request.Command{cmd})
+		k.args = own[0].Args
 	}
-	switch {
-	case err == nil:
-		b.inline = append(b.inline, reply...)
-	case !errors.Is(err, blocking.ErrTimeout):
-		b.inline = c.appendError(b.inline, err)
-		k.muted = k.muted || c.gaveUp
-	case c.proto == 3:
-		b.inline = resp.AppendNull(b.inline)
-	default:
-		b.inline = resp.AppendNullArray(b.inline)
+	c.taker.Consumers = &c.srv.consumers
+	s.take = c.taker.Begin(c.onLoop(), s, k.args, timeout)
+	if s.take.Step(nil) {
+		s.reply()
+	} else {
+		c.waiting = s
 	}
 }
 
@@ -66,6 +63,72 @@ type waitingSession struct {
 	c       *session
 	batch   *batch
 	resumed time.Time // the end of the latest wait
+
+	// These are for a command that waits for data.
+	take   *blocking.Take
+	slots  slot.Range  // of its keys
+	copied bool        // its arguments do not lie in the input buffer, and no further command does
+	start  time.Time   // of the batch
+	timer  *time.Timer // wakes the session; nil before its first rest
+}
+
+// rest prepares the session for a wait without a stack, after which it calls resume.
+func (s *waitingSession) rest(start time.Time) {
+	c, left := s.c, s.take.WakeAt-s.take.Now()
+	c.asked.take(nil) // they would add up while the command asks again and again
+	if s.timer != nil {
+		s.timer.Reset(left)
+	} else {
+		s.start, s.timer = start, time.AfterFunc(left, c.task.Wake)
+		s.releaseBuffer()
+	}
+	if len(c.blocked.Load().unblock) > 0 || c.killed.Load() || c.isDraining() {
+		c.task.Wake() // an earlier Park may have taken that call
+	}
+}
+
+// releaseBuffer lets other sessions use the input buffer, if this one does not need it.
+func (s *waitingSession) releaseBuffer() {
+	if !s.copied {
+		return
+	}
+	if s.batch.failed { // the node may still read an earlier command
+		s.c.rd.Abandon()
+	}
+	_ = s.c.rd.Fill() // readsLater puts off the read; the next Fill repeats any other error
+}
+
+// resume goes on with the command after a rest. If it ends, its call is complete, and session.waiting is nil.
+func (s *waitingSession) resume() {
+	c := s.c
+	if !s.take.Step(c.interruption()) {
+		return
+	}
+	s.timer.Stop()
+	c.waiting = nil
+	s.reply()
+	c.planned(s.batch, s.batch.calls[0].args)
+}
+
+// reply puts the result of the command into the batch.
+func (s *waitingSession) reply() {
+	c, b, k := s.c, s.batch, &s.batch.calls[0]
+	if !s.resumed.IsZero() {
+		c.pipeline.Waited()
+		b.resumed = s.resumed
+	}
+	switch err := s.take.Err; {
+	case err == nil:
+		b.inline = append(b.inline, s.take.Reply...)
+	case !errors.Is(err, blocking.ErrTimeout):
+		b.inline = c.appendError(b.inline, err)
+		k.muted = k.muted || c.gaveUp
+	case c.proto == 3:
+		b.inline = resp.AppendNull(b.inline)
+	default:
+		b.inline = resp.AppendNullArray(b.inline)
+	}
+	b.noteReply(k, s.slots, k.entry.spec.IsWrite())
 }
 
 // Allow implements blocking.Session.
@@ -122,6 +185,15 @@ func (c *session) wakeIfBlocked() {
 	if c.blocked.Load() != nil {
 		c.task.Wake()
 	}
+}
+
+// interruption returns the error that ends the session's wait early, or nil.
+func (c *session) interruption() error {
+	err := c.unblocked()
+	if err == nil && c.abandoned() {
+		return fanout.ErrGone
+	}
+	return err
 }
 
 // unblocked returns the error with which CLIENT UNBLOCK has ended the session's wait, or nil.

@@ -107,17 +107,15 @@ func (h *host) Gone() bool { return h.session != nil && h.session.abandoned() }
 // Wait implements fanout.Host. Only a session waits, with its own task, which CLIENT UNBLOCK and the end of the connection wake.
 func (h *host) Wait(until time.Duration) error {
 	c := h.session
-	err := c.unblocked() // an earlier Park may have taken the call of Wake
-	if err == nil && !c.killed.Load() && !c.isDraining() {
+	if err := c.unblocked(); err != nil { // an earlier Park may have taken the call of Wake
+		return err
+	}
+	if !c.killed.Load() && !c.isDraining() {
 		timer := time.AfterFunc(until-h.Now(), h.task.Wake)
 		h.task.Park()
 		timer.Stop()
-		err = c.unblocked()
 	}
-	if err == nil && c.abandoned() {
-		return fanout.ErrGone
-	}
-	return err
+	return c.interruption()
 }
 
 // appendError appends the reply for an error of a command on many tablets.

@@ -21,6 +21,13 @@ func (c *session) plan(b *batch, cmd resp.Command) {
 	b.bytes += cmd.Size
 	b.mark = len(b.inline)
 	c.decide(b, &b.calls[len(b.calls)-1], cmd)
+	if c.waiting == nil {
+		c.planned(b, cmd.Args)
+	}
+}
+
+// planned completes the last call of the batch, once its command has been executed or added to the plan.
+func (c *session) planned(b *batch, args [][]byte) {
 	k := &b.calls[len(b.calls)-1]
 	if k.kind == inlineCall {
 		k.from, k.to = b.mark, len(b.inline)
@@ -35,10 +42,10 @@ func (c *session) plan(b *batch, cmd resp.Command) {
 		c.refuseTransaction()
 	}
 	if c.sampler.Picks() && !k.rejected {
-		c.srv.hot.Count(uint8(c.database.Load()), k.entry.spec, cmd.Args)
+		c.srv.hot.Count(uint8(c.database.Load()), k.entry.spec, args)
 	}
 	if !k.rejected && !k.queued && k.queue == nil && c.srv.monitors.any.Load() {
-		c.show(k.entry.spec, cmd.Args)
+		c.show(k.entry.spec, args)
 	}
 }
 

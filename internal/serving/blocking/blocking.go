@@ -29,6 +29,8 @@ const (
 	askAgain = 10 * time.Second
 	// lookAgain bounds the time until a command that waits notices that its client has gone, or that its keys are moving.
 	lookAgain = time.Second
+	// lookTogether is the grid for these looks. To wake a thread for each of thousands of clients would cost more than the looks.
+	lookTogether = 100 * time.Millisecond
 	// tryMoving is the time between two attempts while a key is moving to another slot. No leader can tell of its data.
 	tryMoving = 100 * time.Millisecond
 	// firstAnswer is how long a command waits for the first answer of the leader, even if its timeout is shorter. The client
@@ -48,6 +50,9 @@ const (
 
 // ErrTimeout is returned when no data has come in time. A fanout.Host returns it from Wait to end a command as its timeout would.
 var ErrTimeout = errors.New("blocking: the timeout has passed")
+
+// errWaits tells that a command can only go on after a call of Wake, or at Take.WakeAt.
+var errWaits = errors.New("blocking: the command waits")
 
 // errNoLeader is the result of an attempt that was not executed, and has to wait for a leader.
 var errNoLeader = errors.New("blocking: no leader has answered")
@@ -87,9 +92,16 @@ func deadline(now, timeout time.Duration) time.Duration {
 	return now + min(timeout, forever)
 }
 
-// take is one command that waits for data.
-type take struct {
+// Take is one command that waits for data. Its caller needs no stack between two steps.
+type Take struct {
+	// Reply and Err are the result of a command that has ended.
+	Reply []byte
+	Err   error
+	// WakeAt is the time for the next step, unless the host is woken earlier.
+	WakeAt time.Duration
+
 	*fanout.Client
+	taker        *Taker
 	session      Session
 	cmd          request.Command
 	since, until time.Duration
@@ -99,49 +111,93 @@ type take struct {
 	askAt time.Duration
 	// failAt is when a cluster-aware client learns of the current outage, or 0.
 	failAt time.Duration
+	// tryAt is the time for the next attempt while a key is moving, or 0.
+	tryAt time.Duration
+	// begun is set by the first step, and blocked while the session counts as blocked.
+	begun, blocked bool
 }
 
-// Take executes a command that waits for data, and returns its reply. It waits at most for timeout; 0 means forever.
-func (w *Taker) Take(c *fanout.Client, s Session, args [][]byte, timeout time.Duration) ([]byte, error) {
-	t := take{Client: c, session: s, cmd: c.Command(args), since: c.Now(), asked: questions{host: c.Host}}
+// Begin returns a command that waits for data at most for timeout; 0 means forever. The caller calls Step until the command has ended.
+func (w *Taker) Begin(c *fanout.Client, s Session, args [][]byte, timeout time.Duration) *Take {
+	t := &Take{Client: c, taker: w, session: s, cmd: c.Command(args), since: c.Now(), asked: questions{host: c.Host}}
 	t.until = deadline(t.since, timeout)
-	if stream.WantsLastIDs(args) {
+	t.visit.plan(c, w.Consumers, args)
+	return t
+}
+
+// Take executes a whole command for a caller that waits in its fanout.Host, and returns the reply.
+func (w *Taker) Take(c *fanout.Client, s Session, args [][]byte, timeout time.Duration) ([]byte, error) {
+	t := w.Begin(c, s, args, timeout)
+	var interruption error
+	for !t.Step(interruption) {
+		interruption = c.Wait(t.WakeAt)
+	}
+	return t.Reply, t.Err
+}
+
+// Step goes on with the command until it has to wait for data, and reports whether it has ended. An interruption that is not nil ends the
+// command with that error.
+func (t *Take) Step(interruption error) (ended bool) {
+	if t.Err = interruption; t.Err == nil {
+		t.Reply, t.Err = t.run()
+	}
+	if errors.Is(t.Err, errWaits) {
+		return false
+	}
+	t.setBlocked(false)
+	t.asked.leave()
+	return true
+}
+
+// setBlocked tells the session when the client begins to wait, and when it stops.
+func (t *Take) setBlocked(blocked bool) {
+	if t.blocked != blocked {
+		t.blocked = blocked
+		t.session.SetBlocked(blocked)
+	}
+}
+
+// run returns the result of the command, or errWaits.
+func (t *Take) run() ([]byte, error) {
+	first := !t.begun
+	t.begun = true
+	if first && stream.WantsLastIDs(t.cmd.Args) {
 		reply, err := t.lastIDs()
 		if err != nil {
 			return nil, err
 		}
-		t.cmd.Args = stream.WithIDs(args, reply)
+		t.cmd.Args = stream.WithIDs(t.cmd.Args, reply)
 	}
-	t.visit.plan(c, w.Consumers, args)
-	defer t.asked.leave()
-	for tryFirst := w.ServedAtOnce; ; tryFirst = false {
+	for tryFirst := first && t.taker.ServedAtOnce; ; tryFirst = false {
 		if !tryFirst {
 			if err := t.awaitData(); err != nil {
 				return nil, err
 			}
+			t.setBlocked(false)
+			t.tryAt = 0
 		}
-		tried := c.Now()
+		tried := t.Now()
 		reply, direct, err := t.takeData(tryFirst)
 		reply, err = t.withAdded(reply, err)
 		t.asked.leave()
 		t.asked.missed = errors.Is(err, errNoLeader)
 		switch {
 		case t.asked.missed:
-			t.askAt = c.Now() + rest
+			t.askAt = t.Now() + rest
 		case err != nil:
 			return nil, err
 		case !eval.IsNothing(reply):
 			t.visit.done()
-			w.ServedAtOnce = direct && tried-t.since < soon+(c.Now()-tried)/2
+			t.taker.ServedAtOnce = direct && tried-t.since < soon+(t.Now()-tried)/2
 			return reply, nil
-		case !tryFirst && c.Now() >= t.until: // the leader has answered, so firstAnswer does not apply
+		case !tryFirst && t.Now() >= t.until: // the leader has answered, so firstAnswer does not apply
 			return nil, ErrTimeout
 		}
 	}
 }
 
 // lastIDs reads the IDs for which $ stands in an XREAD.
-func (t *take) lastIDs() ([]byte, error) {
+func (t *Take) lastIDs() ([]byte, error) {
 	read := t.Command(stream.LastIDs(t.cmd.Args))
 	for {
 		reply, err := t.attempt(read, false)
@@ -152,7 +208,7 @@ func (t *take) lastIDs() ([]byte, error) {
 }
 
 // givesUp notes that a question or an attempt has found no leader, and reports whether the command ends with errOutage.
-func (t *take) givesUp() bool {
+func (t *Take) givesUp() bool {
 	if t.failAt == 0 {
 		t.failAt = t.Now() + t.RequestTimeout
 	}
@@ -160,7 +216,7 @@ func (t *take) givesUp() bool {
 }
 
 // withAdded replaces the result of an XREAD if a leader has told of an entry that has gone since.
-func (t *take) withAdded(reply []byte, err error) ([]byte, error) {
+func (t *Take) withAdded(reply []byte, err error) ([]byte, error) {
 	read := reply
 	if err != nil {
 		read = resp.AppendError(nil, err.Error())
@@ -177,7 +233,7 @@ func (t *take) withAdded(reply []byte, err error) ([]byte, error) {
 
 // takeData makes one attempt. A first attempt yields to clients that have waited longer; only a leader knows these, so it does not go to the
 // coordinator. direct reports whether the reply is that of a single tablet.
-func (t *take) takeData(first bool) (reply []byte, direct bool, err error) {
+func (t *Take) takeData(first bool) (reply []byte, direct bool, err error) {
 	slots := t.Slots()
 	if _, one := pipeline.TabletOf(slots, t.cmd); one && !pipeline.Moving(slots, &t.cmd) || !t.Rules().Coordinator {
 		reply, err = t.attempt(t.cmd, first)
@@ -202,7 +258,7 @@ func (t *take) takeData(first bool) (reply []byte, direct bool, err error) {
 }
 
 // attempt executes a command on the tablet of its keys, or at the coordinator. yields is that of the request.Request.
-func (t *take) attempt(cmd request.Command, yields bool) ([]byte, error) {
+func (t *Take) attempt(cmd request.Command, yields bool) ([]byte, error) {
 	r := fanout.AimOne(t.Host, func(slots *slot.Map) *request.Request {
 		r := t.request(slots, cmd)
 		if r != nil {
@@ -229,7 +285,7 @@ func (t *take) attempt(cmd request.Command, yields bool) ([]byte, error) {
 }
 
 // request returns the request for a command, or nil if its keys lie in several tablets and there is no coordinator.
-func (t *take) request(slots *slot.Map, cmd request.Command) *request.Request {
+func (t *Take) request(slots *slot.Map, cmd request.Command) *request.Request {
 	switch tablet, one := pipeline.TabletOf(slots, cmd); {
 	case one && !pipeline.Moving(slots, &cmd):
 		return fanout.AboutKeys(slots, tablet, cmd.Spec.IsWrite(), cmd)
@@ -239,65 +295,54 @@ func (t *take) request(slots *slot.Map, cmd request.Command) *request.Request {
 	return nil
 }
 
-// awaitData returns nil when the command will probably find data.
-func (t *take) awaitData() error {
-	asked, blocked := &t.asked, false
-	defer func() {
-		if blocked {
-			t.session.SetBlocked(false)
+// awaitData returns nil if the command will probably find data. If it has to wait, awaitData sets WakeAt and returns errWaits.
+func (t *Take) awaitData() error {
+	asked := &t.asked
+	if err := t.session.Allow(t.cmd); err != nil {
+		return err
+	}
+	now := t.Now()
+	left, waited := min(askAgain, t.until-now), now-t.since
+	answered, try := asked.count()
+	wake, searching := now+max(left, firstAnswer-waited), asked.searching()
+	if searching && left <= 0 {
+		wake = now + lookAgain
+	}
+	if !searching && !try { // an attempt may need further tablets
+		t.failAt = 0
+	}
+	switch {
+	case try:
+		return nil
+	case asked.leaderless() && t.givesUp():
+		return errOutage
+	case now < t.askAt:
+		wake = t.askAt
+	case pipeline.Moving(t.Slots(), &t.cmd):
+		asked.leave()
+		if t.tryAt == 0 {
+			t.tryAt = now + min(left, tryMoving)
 		}
-	}()
-	for restUntil := time.Duration(0); ; {
-		if err := t.session.Allow(t.cmd); err != nil {
-			return err
-		}
-		now := t.Now()
-		left, waited := min(askAgain, t.until-now), now-t.since
-		answered, try := asked.count()
-		wake, searching := now+max(left, firstAnswer-waited), asked.searching()
-		if searching && left <= 0 {
-			wake = now + lookAgain
-		}
-		if !searching && !try { // an attempt may need further tablets
-			t.failAt = 0
-		}
-		switch {
-		case try:
+		if !asked.before || now >= t.tryAt {
+			asked.before = true
 			return nil
-		case asked.leaderless() && t.givesUp():
-			return errOutage
-		case now < t.askAt:
-			wake = t.askAt
-		case pipeline.Moving(t.Slots(), &t.cmd):
-			asked.leave()
-			if restUntil == 0 {
-				restUntil = now + min(left, tryMoving)
-			}
-			if !asked.before || now >= restUntil {
-				asked.before = true
-				return nil
-			}
-			wake = restUntil
-		case left <= 0 && !searching && (waited >= firstAnswer || answered > 0 && answered == len(asked.list) && t.visit.open.Load() == 0):
-			return ErrTimeout
-		case len(asked.list) == 0 || answered > 0 && (left > 0 || searching):
-			if !asked.before { // the leader reports a key of another type only to a client that has not waited
-				waited, asked.before = 0, true
-			}
-			if searching {
-				left = searchFor
-			}
-			if !asked.ask(t.Command(t.cmd.Spec.Blocking.Condition(t.cmd.Args, max(left, 0)+time.Millisecond, waited))) {
-				return nil // the command itself reports the error
-			}
 		}
-		t.visit.sendIfDue()
-		if !blocked { // only now, so that the questions precede the writes of a client that sees this one wait
-			blocked = true
-			t.session.SetBlocked(true)
+		wake = t.tryAt
+	case left <= 0 && !searching && (waited >= firstAnswer || answered > 0 && answered == len(asked.list) && t.visit.open.Load() == 0):
+		return ErrTimeout
+	case len(asked.list) == 0 || answered > 0 && (left > 0 || searching):
+		if !asked.before { // the leader reports a key of another type only to a client that has not waited
+			waited, asked.before = 0, true
 		}
-		if err := t.Wait(min(wake, now+lookAgain)); err != nil {
-			return err
+		if searching {
+			left = searchFor
+		}
+		if !asked.ask(t.Command(t.cmd.Spec.Blocking.Condition(t.cmd.Args, max(left, 0)+time.Millisecond, waited))) {
+			return nil // the command itself reports the error
 		}
 	}
+	t.visit.sendIfDue()
+	t.setBlocked(true) // only now, so that the questions precede the writes of a client that sees this one wait
+	t.WakeAt = min(wake, (now + lookAgain).Truncate(lookTogether))
+	return errWaits
 }
