@@ -319,9 +319,12 @@ func (h *Hub) latestSettled() (number uint64, all bool) {
 
 // Await notifies the owner of w when Settled is true for a number, after Patience at the latest.
 func (h *Hub) Await(w *Wait, number uint64) {
+	if h.Settled(number) {
+		h.notify(w.Owner)
+		return
+	}
 	w.number, w.at = number, h.now
 	h.waits = append(h.waits, w)
-	h.endWaits()
 }
 
 // endWaits notifies the owners of the waits that are over.
