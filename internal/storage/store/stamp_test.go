@@ -10,7 +10,11 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/quorddb/quord/internal/base/seed"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -192,6 +196,24 @@ func TestManifestsStayShortAndAreNoCopy(t *testing.T) {
 	}
 	if c.reopen(t, cfg); moment(t, c.Store) != c.n {
 		t.Errorf("the store has Write %d of %d", moment(t, c.Store), c.n)
+	}
+}
+
+// Each replay of the manifest costs time and memory. One lists the files before Pebble uses them, and none looks for format 0.
+func TestAStartReadsTheManifestTwice(t *testing.T) {
+	c, cfg := openCounter(t)
+	if err := c.CheckDir(); err != nil {
+		t.Fatal(err)
+	}
+	var reads atomic.Int64
+	cfg.FS = errorfs.Wrap(vfs.Default, errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if op.Kind == errorfs.OpOpen && strings.HasPrefix(filepath.Base(op.Path), "MANIFEST-") {
+			reads.Add(1)
+		}
+		return nil
+	}))
+	if c.reopen(t, cfg); reads.Load() != 2 {
+		t.Errorf("the start has read it %d times", reads.Load())
 	}
 }
 
