@@ -30,7 +30,7 @@ type flight struct {
 
 // dispatch begins to execute the batch, or executes it if its order matters.
 func (s *storer) dispatch(ctx context.Context) error {
-	ordered := slices.ContainsFunc(s.batch, func(w write) bool { return w.key.Part == nil || w.head.Number > 0 || !w.head.Last })
+	ordered := slices.ContainsFunc(s.batch, func(w write) bool { return w.key.Part == nil })
 	for !ordered && s.isFull(s.destination()) {
 		if err := s.land(ctx); err != nil {
 			return err

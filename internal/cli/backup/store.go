@@ -48,8 +48,8 @@ func memoryFor(size int) int {
 	return mib
 }
 
-// errNoPart means that the cluster lacks the earlier parts of a key: it was overwritten, or its last part was sent twice.
-var errNoPart = errors.New("its earlier parts are gone; does a program use the cluster?")
+// errNoPart means that the cluster lacks the earlier parts of a key: they were flushed or evicted, or its last command was sent twice.
+var errNoPart = errors.New("its earlier parts are gone, so the key stays as it was; does the cluster flush or evict keys?")
 
 // storeAll stores the keys, scripts and libraries from r.done on. The cluster records how far it has come.
 func (r *restoring) storeAll(ctx context.Context, keys int64) (err error) {
@@ -86,6 +86,9 @@ type storer struct {
 	batch []write
 	bytes int
 
+	staged *parts.Key // the key that is being built under its parts.StagingName, or nil
+	sends  int        // of batches on the first connection, including repeated ones
+
 	flights []*flight // the oldest first
 	idle    []*client.Client
 	leaders leaders
@@ -97,12 +100,14 @@ type write struct {
 	key     parts.Key  // without a Part for a script or a library
 	head    parts.Head // Last is set for those, too
 	leaf    bool       // of a ledger
+	outcome any        // if not nil, it counts in the place of the reply
 	// chunk and item are the position of the next item.
 	chunk, item int
 }
 
 // run stores all items from the position of done on.
 func (s *storer) run(ctx context.Context) error {
+	defer s.discardStaged(ctx)
 	defer s.closeLanes()
 	from := s.done
 	for i, chunk := range s.backup.chunksFrom(ctx, from.Chunk) {
@@ -153,16 +158,11 @@ func (s *storer) add(ctx context.Context, item parts.Item, chunk, next int) (err
 		for piece := range slices.Chunk(w.key.Part, s.maxValue) {
 			w.command = append(w.command, piece)
 		}
+		if w.head.Number > 0 || !w.head.Last {
+			return s.addStaged(ctx, w, len(item.Body))
+		}
 	default:
 		return nil
-	}
-	// A key with several parts has its own pipelines. One with keys of several tablets may go to the coordinator, which sees no
-	// unfinished keys.
-	if w.head.Number == 0 && !w.head.Last {
-		err = s.flush(ctx)
-	}
-	if err != nil {
-		return err
 	}
 	if len(s.batch) > 0 && s.batch[0].leaf { // see addLeaf
 		if err := s.flush(ctx); err != nil {
@@ -170,7 +170,7 @@ func (s *storer) add(ctx context.Context, item parts.Item, chunk, next int) (err
 		}
 	}
 	s.batch, s.bytes = append(s.batch, w), s.bytes+len(item.Body)
-	if s.bytes >= batchBytes || len(s.batch) >= batchCommands || w.head.Number > 0 && w.head.Last {
+	if s.bytes >= batchBytes || len(s.batch) >= batchCommands {
 		return s.dispatch(ctx)
 	}
 	return nil
@@ -257,7 +257,12 @@ func pipeline(batch []write) (commands [][]any, writes []*write) {
 // send sends the batch, and returns how many of its first commands have succeeded. The error is that of the next one.
 func (s *storer) send(ctx context.Context) (n int, err error) {
 	commands, writes := pipeline(s.batch)
-	replies, err := s.cluster.Exchange(ctx, commands)
+	var replies []any
+	err = s.cluster.Try(ctx, func(node *client.Client) (err error) {
+		s.sends++
+		replies, err = node.Exchange(ctx, commands)
+		return err
+	})
 	for i, reply := range replies {
 		if refusal, refused := reply.(client.ReplyError); refused {
 			return n, refusal
@@ -276,13 +281,19 @@ func (w *write) count(done *admin.Restore, reply any) {
 		return
 	}
 	done.Chunk, done.Item = w.chunk, w.item
+	if w.outcome != nil {
+		reply = w.outcome
+	}
 	switch reply {
 	case int64(0):
 		done.Expired++
 	case int64(1):
 		done.Stored++
-		if w.head.ExpireAt == 0 && w.head.Type != parts.Hash { // its fields may expire
+		if w.lasts() {
 			done.Lasting++
 		}
 	}
 }
+
+// lasts reports whether the key cannot expire. A hash can, with its fields.
+func (w *write) lasts() bool { return w.head.ExpireAt == 0 && w.head.Type != parts.Hash }
