@@ -33,7 +33,7 @@ func (s *Server) Replay(database uint8, args [][]byte) error {
 	if c.Spec == nil || c.Spec.Eval == nil || !c.Spec.IsWrite() || !c.Spec.CheckArity(len(c.Args)) {
 		return fmt.Errorf("replay %.64q: this version has no such write; is a newer version of Quord needed?", args[0])
 	}
-	c.Database, c.Spec = database, json.AsRecorded(c.Spec)
+	c.Database, c.Spec = database, forgetting(json.AsRecorded(c.Spec))
 	if at, timed := deliveryTime(&c); timed {
 		if err := s.EndReplay(); err != nil {
 			return err

@@ -98,7 +98,7 @@ func (x *Stream) CountMessages(added, duplicates uint64) {
 // Recall returns the entry that a message became, unless the stream has forgotten the message or it has expired.
 func (x *Stream) Recall(producer, name []byte) (id StreamID, ok bool) {
 	id, ok = x.stored(producer, name)
-	return id, ok && !x.expired(id)
+	return id, ok && !x.expired(id, x.store.Now())
 }
 
 func (x *Stream) stored(producer, name []byte) (id StreamID, ok bool) {
@@ -109,9 +109,9 @@ func (x *Stream) stored(producer, name []byte) (id StreamID, ok bool) {
 	return decodeStreamID(b), ok
 }
 
-func (x *Stream) expired(id StreamID) bool {
+func (x *Stream) expired(id StreamID, now int64) bool {
 	seconds, _ := x.Producers.Settings()
-	oldest := x.store.Now() - int64(seconds)*1000
+	oldest := now - int64(seconds)*1000
 	return oldest >= 0 && id.Time <= uint64(oldest)
 }
 
@@ -140,13 +140,16 @@ func (x *Stream) Remember(m Message) {
 const forgetStep = 8
 
 // ForgetExpired removes some of the expired messages.
-func (x *Stream) ForgetExpired() {
+func (x *Stream) ForgetExpired() { x.ForgetExpiredAt(x.store.Now()) }
+
+// ForgetExpiredAt is like ForgetExpired for another time than that of the store, in milliseconds since 1970.
+func (x *Stream) ForgetExpiredAt(now int64) {
 	if x.Producers.Messages == 0 {
 		return
 	}
 	var expired []Message
 	x.MessagesByAge(StreamID{}, func(m Message) bool {
-		if !x.expired(m.ID) {
+		if !x.expired(m.ID, now) {
 			return false
 		}
 		expired = append(expired, Message{bytes.Clone(m.Producer), bytes.Clone(m.Name), m.ID})
