@@ -115,8 +115,14 @@ func (p *Progress) noteWritten(expiresAt int64) {
 	}
 }
 
-// lack records why something other than a key is not copied.
-func (p *Progress) lack(reasons ...error) { p.lacking = append(p.lacking, reasons...) }
+// lack records why something other than a key is not copied. A follower may meet the same reason with each change, so each counts once.
+func (p *Progress) lack(reasons ...error) {
+	for _, reason := range reasons {
+		if !slices.ContainsFunc(p.lacking, func(known error) bool { return known.Error() == reason.Error() }) {
+			p.lacking = append(p.lacking, reason)
+		}
+	}
+}
 
 // Copied returns the number of keys that were written.
 func (p *Progress) Copied() int64 { return p.Keys - p.Same - p.Refused }

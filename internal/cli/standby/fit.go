@@ -25,8 +25,8 @@ type limits struct {
 	cluster         *target.Quord
 	sourceMaxMemory int64
 	log             io.Writer
-	said            map[string]bool // each warning is logged once
-	trouble         string          // at the latest look: lowLimit, unknownLimits or nothing
+	said            said   // each warning is logged once
+	trouble         string // at the latest look: lowLimit, unknownLimits or nothing
 }
 
 // look logs the result of a quick check. policies are those of the source.
@@ -104,8 +104,7 @@ func (l *limits) judgeOne(name string, limit *admin.Limit, exact, sourceHasIt bo
 }
 
 func (l *limits) warn(text string) {
-	if !l.said[text] {
-		l.said[text] = true
+	if l.said.isNew(text) {
 		fmt.Fprintf(l.log, "quord: warning: %s\n", text)
 	}
 }

@@ -22,10 +22,10 @@ type policies struct {
 
 	items   []byte // the source's, as in a backup
 	tried   bool
-	missing error           // of the latest try
-	last    bool            // the switch-over has begun
-	ownUser string          // the line of the command's user, if that differs
-	said    map[string]bool // see say
+	missing error  // of the latest try
+	last    bool   // the switch-over has begun
+	ownUser string // the line of the command's user, if that differs
+	said    said
 }
 
 // follow copies new policies, and with retries also those that have failed. It logs an error, and keeps it in missing.
@@ -92,8 +92,7 @@ func gone[T any](ctx context.Context, p *policies, kind int, noun string, wanted
 
 // say logs a text unless it has done so before.
 func (p *policies) say(text string) {
-	if !p.said[text] {
-		p.said[text] = true
+	if p.said.isNew(text) {
 		fmt.Fprintf(p.Log, "quord: %s\n", text)
 	}
 }

@@ -117,10 +117,10 @@ func (t *Target) prepare(ctx context.Context) error {
 		return err
 	}
 	if t.o.Users || t.o.Keyspaces {
-		t.policies = &policies{Options: t.o, cluster: t.cluster, copied: t.keys.Copied(), said: map[string]bool{}}
+		t.policies = &policies{Options: t.o, cluster: t.cluster, copied: t.keys.Copied()}
 	}
 	if t.o.terms != nil { // the follower keeps the record
-		t.limits = &limits{cluster: t.cluster, sourceMaxMemory: t.o.sourceMaxMemory, log: t.o.Log, said: map[string]bool{}}
+		t.limits = &limits{cluster: t.cluster, sourceMaxMemory: t.o.sourceMaxMemory, log: t.o.Log}
 		return nil
 	}
 	var unrecorded error

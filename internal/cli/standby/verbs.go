@@ -101,7 +101,7 @@ func (p *Promotion) Promote(ctx context.Context) (promotion.Result, error) {
 	defer c.Close()
 	keys := &copier{ctx: ctx, plain: c, login: p.Login, options: Options{Loaded: p.Loaded, Progress: p.Progress}}
 	protocol := promotion.Promotion{Host: newHost(ctx, c, p.Progress), Force: p.Force, DryRun: p.DryRun, CheckLimits: func() error {
-		l := limits{cluster: c, log: p.Log, said: map[string]bool{}}
+		l := limits{cluster: c, log: p.Log}
 		return l.judge(ctx, false, func(backup.Keyspace) bool { return true }) // only the follower knows the limits of the source
 	}}
 	if p.Plan != nil {
