@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/keycopy"
 )
@@ -125,6 +126,11 @@ func (d *Deployment) MoveTo(addr string) {
 // Sharded reports whether the servers that were last found are a Redis Cluster. The keys of one command must then lie
 // in one slot.
 func (d *Deployment) Sharded() bool { return d.view != nil && d.view.slots != nil }
+
+// IsMoving reports whether the slot of a key was moving to another master of a Redis Cluster when the servers were last found.
+func (d *Deployment) IsMoving(key string) bool {
+	return d.Sharded() && d.view.slots[slot.Of([]byte(key))].importer.Server != nil
+}
 
 // In returns the function that sends commands to a database.
 func (d *Deployment) In(database int) keycopy.Ask {

@@ -112,7 +112,7 @@ func RunOf(words []string) (offset int, run string) {
 // writeBitmap stores a part of a Bitmap, or a string that is better sent as one. It returns false for any other key.
 func (w *Writer) writeBitmap(ctx context.Context, k *Key) (written bool, err error) {
 	if k.Type == Bitmap && k.Build != nil {
-		w.addBitmap(k)
+		w.addBitmap(w.staged(k, false))
 		return true, w.flushFull(ctx)
 	}
 	if k.Type != String || len(k.Elements[0]) <= maxBytes {
@@ -121,7 +121,7 @@ func (w *Writer) writeBitmap(ctx context.Context, k *Key) (written bool, err err
 	if whole, err := w.sendsWhole(ctx, k); whole || err != nil {
 		return err != nil, err
 	}
-	part := *k
+	part := *w.staged(k, !isNearlyEmpty(k.Elements[0]))
 	b := BitmapBuilder{Yield: func(build [][]string) error {
 		if w.skip {
 			return nil
@@ -179,6 +179,7 @@ func isNearlyEmpty(value string) bool {
 
 // addBitmap adds the commands that store a part of a Bitmap.
 func (w *Writer) addBitmap(k *Key) {
+	w.checkStaged(k)
 	w.send(k, "MULTI")
 	switch {
 	case !k.More:

@@ -175,7 +175,7 @@ func (b *bitmapReader) addDifferences(ctx context.Context, old *bitmapReader, ou
 func (r *Reader) readBitmap(ctx context.Context, f *found, yield func(*Key) error) (changed bool, err error) {
 	b, err := r.openBitmap(ctx, &f.key)
 	if err == nil {
-		b.key.partial, b.yield = true, yield
+		b.key.Partial, b.yield = true, yield
 		err = b.addDifferences(ctx, new(bitmapReader), &BitmapBuilder{Yield: func(build [][]string) error { return b.part(ctx, build) }})
 	}
 	if errors.Is(err, errGone) || errors.Is(err, ErrSkip) {

@@ -13,8 +13,8 @@ import (
 
 // Differ makes the keys of a server equal to those of another one. It compares them first and writes only differences: a small key
 // as a whole, the elements of a large set, hash or sorted set that differ, and the ends of a large list. If a list differs between
-// them, it is written from the first different part on. To a large stream it adds the latest entries; if any other entry has changed,
-// it writes the stream as a whole. Of a Bitmap or a large sketch it writes the bytes that differ.
+// them, it is written as a whole. To a large stream it adds the latest entries, and it changes the groups and
+// removes entries; if that is not enough, it writes the stream as a whole. Of a Bitmap or a large sketch it writes the bytes that differ.
 type Differ struct {
 	// From has the keys. To is the server to which Writer writes. Both read the same database.
 	From, To *Reader
@@ -47,7 +47,7 @@ func (d *Differ) Add(ctx context.Context, k *Key) error {
 			return err
 		}
 	}
-	if k.More || k.partial || k.needsChunks() {
+	if k.More || k.Partial || k.needsChunks() {
 		return d.part(ctx, k)
 	}
 	d.small = append(d.small, k)
@@ -62,7 +62,7 @@ func (d *Differ) Add(ctx context.Context, k *Key) error {
 
 func (d *Differ) note(k *Key) {
 	isSketch := k.Type.family() == Filter && k.Refused == nil
-	if d.Unsure != nil && (k.Type == Stream || isSketch || k.Type == List && k.partial && d.quick || k.LongNumber() != "") {
+	if d.Unsure != nil && (k.Type == Stream || isSketch || k.Type == List && k.Partial && d.quick || k.LongNumber() != "") {
 		d.Unsure(k)
 	}
 }
@@ -89,10 +89,13 @@ func (d *Differ) Renew(ctx context.Context, names []string) error {
 	}
 	err := d.From.readAll(ctx, slices.Clone(names), func(k *Key) error {
 		delete(gone, k.Name)
-		if k.More || k.partial || k.needsChunks() {
+		if k.More || k.Partial || k.needsChunks() {
 			return d.Add(ctx, k)
 		}
 		d.note(k)
+		if err := d.finish(ctx); err != nil {
+			return err
+		}
 		return d.Writer.Write(ctx, k) // without a comparison
 	})
 	if err != nil {
@@ -181,7 +184,7 @@ func (d *Differ) compare(ctx context.Context) error {
 	}
 	several, equal := map[string]bool{}, map[string]bool{} // several has the keys of which To returns several parts
 	err := d.To.readAll(ctx, names, func(other *Key) error {
-		if other.More || other.partial {
+		if other.More || other.Partial {
 			several[other.Name] = true
 			return ErrSkip
 		}

@@ -65,7 +65,7 @@ func chunksOf[T string | []byte](kind *sketch.Kind, offset uint64, data T) iter.
 // filter gets meanwhile is left out, because the header lacks it.
 func (r *Reader) readFilter(ctx context.Context, f *found, yield func(*Key) error) (changed bool, err error) {
 	s := streamReader{ask: r.ask, key: f.key, yield: yield}
-	s.key.partial = true
+	s.key.Partial = true
 	switch err = s.filter(ctx); {
 	case errors.Is(err, errGone):
 		return true, nil
@@ -170,7 +170,7 @@ func (w *Writer) writeInChunks(ctx context.Context, k *Key) (written bool, err e
 	if !ok {
 		return false, nil // the server tells why
 	}
-	part := *k
+	part := *w.staged(k, true)
 	part.Elements = nil
 	for words := range build {
 		part.Build = [][]string{words}

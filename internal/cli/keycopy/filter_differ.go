@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"math"
 	"strconv"
 	"strings"
@@ -96,4 +97,37 @@ func (d *Differ) mergeChunk(ctx context.Context, k *Key, end int, old, wanted st
 	err := errors.Join(b.Add(end-len(wanted), old, wanted), b.Flush())
 	w.send(k, "EXEC")
 	return errors.Join(err, w.flushFull(ctx))
+}
+
+// cursors returns a cursor before the first command for a key of each server. The caller calls stop after their use.
+func (d *Differ) cursors(ctx context.Context, k *Key) (from, to *cursor, stop func()) {
+	nextOfFrom, stopFrom := iter.Pull2(d.From.build(ctx, k))
+	nextOfTo, stopTo := iter.Pull2(d.To.build(ctx, k))
+	return &cursor{next: nextOfFrom}, &cursor{next: nextOfTo}, func() { stopFrom(); stopTo() }
+}
+
+// build yields the commands that build the filter with the name and the type of a key, or an error. The error is errGone if the filter is
+// not read to its end.
+func (r *Reader) build(ctx context.Context, of *Key) iter.Seq2[[]string, error] {
+	return func(yield func([]string, error) bool) {
+		all, err := r.describe(ctx, []string{of.Name})
+		changed, refused := len(all) != 1 || all[0].key.Type != of.Type, false
+		if err == nil && !changed {
+			changed, err = r.readBuild(ctx, &all[0], func(k *Key) error {
+				refused = k.Refused != nil
+				for _, words := range k.Build {
+					if !yield(words, nil) {
+						return ErrSkip
+					}
+				}
+				return nil
+			})
+		}
+		if err == nil && (changed || refused) {
+			err = errGone
+		}
+		if err != nil {
+			yield(nil, err)
+		}
+	}
 }

@@ -23,6 +23,8 @@ type Key struct {
 	FieldExpiresAt map[string]int64
 	// More is set if the elements belong to the key before this one.
 	More bool
+	// Partial is set if further parts may follow.
+	Partial bool
 	// Refused is set instead of the value if the key cannot be copied. It has the reason.
 	Refused error
 	// LostMessages is set in one part of a stream whose copy lacks the messages of idempotent producers. It has the reason.
@@ -30,8 +32,9 @@ type Key struct {
 	// Rounded is set if the numbers of a JSON document have lost digits already. It has one of them.
 	Rounded string
 
-	partial bool // a Reader has more elements of this key
-	emptied bool // the latest elements that a Reader has found were all gone when it asked for their expiries
+	emptied bool         // the latest elements that a Reader has found were all gone when it asked for their expiries
+	staging *staging     // set if Name is a staging name
+	stream  *largeStream // set if a Reader has returned this part of a large stream
 }
 
 // Type is the type of a value, as TYPE returns it.

@@ -5,8 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-
-	"github.com/quorddb/quord/internal/redis/rdb"
 )
 
 // large is the state of the comparison of a key that has several parts.
@@ -17,8 +15,7 @@ type large struct {
 	found   bool // To had the key at first
 	existed bool // the same, perhaps with another type
 	changed bool
-	next    int          // the index of the next element of a list
-	last    rdb.StreamID // of the latest entry of a stream that To has
+	next    int // the index of the next element of a list
 	// fieldsExpire is true if fields of a hash have an expiry. Its length may then include expired ones.
 	fieldsExpire bool
 }
@@ -64,6 +61,7 @@ func (d *Differ) part(ctx context.Context, k *Key) (err error) {
 
 // begin asks To for the type and the expiry of a key. It corrects the expiry at once, so that To keeps the equal elements.
 func (d *Differ) begin(ctx context.Context, k *Key) error {
+	d.Writer.Discard()                          // a comparison that has failed may have left parts
 	if err := d.Writer.Flush(ctx); err != nil { // the earlier commands may be for the same key
 		return err
 	}
@@ -99,7 +97,7 @@ func (d *Differ) finish(ctx context.Context) error {
 	if d.large = nil; l == nil {
 		return nil
 	}
-	defer d.Writer.end()
+	defer d.Writer.End()
 	if l.there && !l.key.Type.hasBuild() && l.key.Type != String {
 		if err := d.Writer.Flush(ctx); err != nil {
 			return err
@@ -173,8 +171,8 @@ func (r *Reader) length(ctx context.Context, k *Key) (int64, error) {
 	return n, nil
 }
 
-// differentRange returns nil if To has the same elements at this place of a list. Otherwise it removes everything from the first
-// difference on, and returns the rest of k.
+// differentRange returns nil if To has the same elements at this place of a list, and the rest of k if the list of To ends there. If an
+// element differs, it replaces the list, and returns ErrSkip.
 func (d *Differ) differentRange(ctx context.Context, k *Key) (*Key, error) {
 	l, rest := d.large, *k
 	for len(rest.Elements) > 0 {
@@ -188,12 +186,21 @@ func (d *Differ) differentRange(ctx context.Context, k *Key) (*Key, error) {
 			if l.next == 0 {
 				return k, nil // the first part replaces the key
 			}
-			return &rest, d.Writer.do(ctx, k, "LTRIM", k.Name, 0, l.next-1)
+			if length, err := d.To.length(ctx, k); err != nil || length == int64(l.next) {
+				return &rest, err
+			}
+			return nil, cmp.Or(d.rewrite(ctx, k.Name), ErrSkip)
 		}
 		l.next += n
 		rest.Elements, rest.More = rest.Elements[n:], true
 	}
 	return nil, nil
+}
+
+// rewrite reads a key from its beginning again, and writes it as a whole.
+func (d *Differ) rewrite(ctx context.Context, name string) error {
+	d.large.changed = true
+	return d.From.readAll(ctx, []string{name}, func(k *Key) error { return d.Writer.Write(ctx, k) })
 }
 
 // differentElements returns the elements that To lacks, or has with another value or expiry. It returns nil if there are none.

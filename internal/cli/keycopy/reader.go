@@ -27,7 +27,7 @@ type Reader struct {
 	Database int
 	// Names, if not nil, calls yield for the names of the keys to read. By default, SCAN lists all keys.
 	Names func(ctx context.Context, yield func(names []string) error) error
-	// Now returns the Unix time in milliseconds. Only servers before Redis 7 need it.
+	// Now returns the Unix time in milliseconds. Servers before Redis 7 need it for expiries, and large streams for the times of their deliveries.
 	Now func() int64
 	// Properties, if not nil, learns of the properties that the keys lose.
 	Properties *Properties
@@ -35,6 +35,8 @@ type Reader struct {
 	Target Ask
 	// NoLongGet makes each string above 32 MiB a Bitmap. The reader sets it when the server refuses the GET of such a string.
 	NoLongGet bool
+	// Private tells that the server is one of package scratch, and so knows DumpState.
+	Private bool
 
 	noFieldExpiry bool // the server has no HPEXPIRETIME
 	noExpireTime  bool // the server has no PEXPIRETIME
@@ -89,7 +91,6 @@ type found struct {
 	cursor string   // of the next part; "0": there is none
 	next   int      // index of the next element of a list
 	last   []string // the latest elements of a list
-	plain  bool     // see streamReader
 }
 
 // maxAttempts bounds how often a key is read if it is replaced meanwhile.
@@ -249,7 +250,7 @@ func (r *Reader) finish(ctx context.Context, f *found, yield func(*Key) error) (
 		return r.readBuild(ctx, f, yield)
 	}
 	for {
-		f.key.partial = f.cursor != "0"
+		f.key.Partial = f.cursor != "0"
 		if len(f.key.Elements) > 0 || f.key.Refused != nil { // otherwise it was deleted, or this part is empty
 			k := f.key // yield may keep it
 			if err := yield(&k); errors.Is(err, ErrSkip) {

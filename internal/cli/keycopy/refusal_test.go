@@ -76,7 +76,7 @@ func TestAnUnderestimatedStreamIsReadInParts(t *testing.T) {
 	for _, payload := range []any{strings.Repeat("x", batchBytes+1), ReplyError("ERR the value takes more than 53477376 bytes")} {
 		s := script{
 			"TYPE s": {"stream"}, "PTTL s": {int64(-1)}, "MEMORY USAGE s": {int64(100)}, "DUMP s": {payload}, "XLEN s": {int64(1)},
-			"XRANGE s - + COUNT 1": {[]any{[]any{"1-1", []any{"f", "v"}}}}, "XRANGE s 1-2 + COUNT 1": {[]any{}},
+			"XRANGE s - 1-1 COUNT 1": {[]any{[]any{"1-1", []any{"f", "v"}}}}, "XRANGE s 1-2 1-1 COUNT 1": {[]any{}},
 			"XINFO STREAM s": {[]any{"last-generated-id", "1-1"}}, "XINFO GROUPS s": {[]any{}},
 		}
 		var got [][]string

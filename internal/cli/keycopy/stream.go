@@ -1,9 +1,11 @@
 package keycopy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 
@@ -11,12 +13,13 @@ import (
 )
 
 // A payload of DUMP has to fit into one command, so a large stream is copied as the commands that build it: first its entries, then its
-// counters, its settings, the messages of its producers, its consumer groups and their pending entries.
+// counters, its settings, the messages of its producers, its consumer groups and their pending entries. A reader takes the state
+// first, because StreamBuilder needs to know the pending entries. It leaves out the entries that are added later.
 
 // builds are the commands that build a large value of each type. filter.go adds those of sketches.
 var builds = map[Type][]string{
 	Bitmap: {setBit, setRange},
-	Stream: {"XADD", "XSETID", "XGROUP", "XCLAIM", "XNACK", "XCFGSET", recordMessage},
+	Stream: {"XADD", "XSETID", "XGROUP", "XCLAIM", "XNACK", "XCFGSET", recordMessage, "XTRIM", "XDEL"},
 }
 
 // build returns a command of k.Build with the key.
@@ -35,33 +38,87 @@ func (k *Key) build(words []string) []any {
 type streamReader struct {
 	ask   Ask
 	key   Key
-	count int // of the elements that are read at once
 	yield func(*Key) error
-	// last is the ID of the latest entry that was read. plain leaves the messages of producers out.
-	last  rdb.StreamID
-	plain bool
+}
+
+// largeStream is a stream whose state has been read.
+type largeStream struct {
+	streamReader
+	now   func() int64
+	bytes int64 // estimated
+	count int   // of the entries that are read at once
+	state *rdb.StreamInfo
+	// uncounted is that of StreamBuilder.
+	uncounted bool
+}
+
+// openStream reads the state of a stream.
+func (r *Reader) openStream(ctx context.Context, f *found) (*largeStream, error) {
+	s := &largeStream{streamReader: streamReader{ask: r.ask, key: f.key}, now: r.Now, bytes: f.bytes}
+	if s.now == nil {
+		s.now = func() int64 { return 0 } // XCLAIM takes a negative time for the present
+	}
+	if r.Private {
+		if unread, err := s.readDump(ctx, DumpState); unread == nil {
+			return s, cmp.Or(err, s.measure(ctx))
+		}
+	}
+	return s, cmp.Or(s.readState(ctx), s.measure(ctx))
+}
+
+// measure sets the number of entries that are read at once.
+func (s *largeStream) measure(ctx context.Context) error {
+	reply, err := s.do(ctx, "XLEN", s.key.Name)
+	length, _ := reply.(int64)
+	s.count = int(min(max(batchBytes*length/max(s.bytes, 1), 1), partElements))
+	return err
 }
 
 // readStream calls yield for the parts of a large stream. changed is true if the key has another type by now.
 func (r *Reader) readStream(ctx context.Context, f *found, yield func(*Key) error) (changed bool, err error) {
-	s := streamReader{ask: r.ask, key: f.key, yield: yield, plain: f.plain}
-	s.key.partial = true
-	reply, err := s.do(ctx, "XLEN", f.key.Name)
-	if errors.Is(err, errGone) {
-		return true, nil
-	}
+	s, err := r.openStream(ctx, f)
 	if err == nil {
-		length, _ := reply.(int64)
-		s.count = int(min(max(batchBytes*length/f.bytes, 1), partElements))
-		err = s.entries(ctx)
-	}
-	if err == nil {
-		err = s.state(ctx)
+		s.key.Partial, s.key.stream, s.yield = true, s, yield
+		err = s.build(ctx)
 	}
 	if errors.Is(err, errGone) || errors.Is(err, ErrSkip) {
-		return false, nil
+		return errors.Is(err, errGone), nil
 	}
 	return false, err
+}
+
+// build passes on all parts of the stream.
+func (s *largeStream) build(ctx context.Context) error {
+	var build [][]string
+	bytes := 0
+	b := StreamBuilder{Referenced: Referenced(s.state), uncounted: s.uncounted, Add: func(words []string) error {
+		build, bytes = append(build, words), bytes+sizeOf(words)
+		if len(build) < partElements && bytes < maxBytes {
+			return nil
+		}
+		full := build
+		build, bytes = nil, 0
+		return s.part(ctx, full)
+	}}
+	for words, err := range s.entries(ctx) {
+		if err == nil {
+			err = b.Entry(words)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if err := b.End(s.state); err != nil {
+		return err
+	}
+	return s.part(ctx, build)
+}
+
+func sizeOf(words []string) (bytes int) {
+	for _, word := range words {
+		bytes += len(word)
+	}
+	return bytes
 }
 
 // errGone is returned when the stream or the consumer group was deleted, or the key has another type.
@@ -102,13 +159,12 @@ func (s *streamReader) part(ctx context.Context, build [][]string) error {
 	return s.yield(&k)
 }
 
-// pages reads the elements that have an ID, some at a time. command returns the command that reads up to count of them from an ID on,
-// and take the commands that build them.
+// pages reads the elements that have an ID, at most a number at a time. command returns the command that reads up to count of them from an
+// ID on. take returns their size.
 func (s *streamReader) pages(
-	ctx context.Context, command func(from string, count int) []any, take func(page [][]any) ([][]string, error),
+	ctx context.Context, most int, command func(from string, count int) []any, take func(page [][]any) (bytes int, err error),
 ) error {
-	count := s.count
-	for from := "-"; ; {
+	for from, count := "-", most; from != "0-0"; { // which follows the highest ID
 		reply, err := s.do(ctx, command(from, count)...)
 		if count > 1 && isRefusal(errors.Unwrap(err)) {
 			count = tenth(count)
@@ -128,21 +184,13 @@ func (s *streamReader) pages(
 			}
 			from = after(fmt.Sprint(page[i][0]))
 		}
-		build, err := take(page)
-		if err != nil {
+		bytes, err := take(page)
+		if err != nil || len(page) < count {
 			return err
 		}
-		if err := s.part(ctx, build); err != nil || len(page) < count {
-			return err
-		}
-		size := 1
-		for _, words := range build {
-			for _, word := range words {
-				size += len(word)
-			}
-		}
-		count = min(max(batchBytes*len(page)/size, 1), 2*count, s.count)
+		count = min(max(batchBytes*len(page)/(bytes+1), 1), 2*count, most)
 	}
+	return nil
 }
 
 // after returns the next ID.
@@ -154,16 +202,6 @@ func after(id string) string {
 	return formatID(next)
 }
 
-// before returns the previous ID.
-func before(id string) string {
-	previous := parseID(id)
-	if previous.Number == 0 {
-		previous.Time--
-	}
-	previous.Number--
-	return formatID(previous)
-}
-
 // parseID parses an ID that a server has sent. Anything else becomes 0.
 func parseID(text string) rdb.StreamID {
 	id, _ := rdb.ParseStreamID(text)
@@ -172,118 +210,26 @@ func parseID(text string) rdb.StreamID {
 
 func formatID(id rdb.StreamID) string { return fmt.Sprintf("%d-%d", id.Time, id.Number) }
 
-func (s *streamReader) entries(ctx context.Context) error {
-	return s.pages(ctx, func(from string, count int) []any { return []any{"XRANGE", s.key.Name, from, "+", "COUNT", count} },
-		func(page [][]any) (build [][]string, err error) {
+// entries yields the commands that add the entries up to the last ID of the state, or an error.
+func (s *largeStream) entries(ctx context.Context) iter.Seq2[[]string, error] {
+	return func(yield func([]string, error) bool) {
+		stopped := errors.New("the caller has enough")
+		command := func(from string, count int) []any {
+			return []any{"XRANGE", s.key.Name, from, formatID(s.state.Last), "COUNT", count}
+		}
+		err := s.pages(ctx, s.count, command, func(page [][]any) (bytes int, err error) {
 			for _, entry := range page {
 				fields, _ := texts(entry[1])
-				s.last = parseID(fmt.Sprint(entry[0]))
-				build = append(build, append([]string{"XADD", fmt.Sprint(entry[0])}, fields...))
+				if bytes += sizeOf(fields); !yield(append([]string{"XADD", fmt.Sprint(entry[0])}, fields...), nil) {
+					return 0, stopped
+				}
 			}
-			return build, nil
+			return bytes, nil
 		})
-}
-
-// state reads the rest of the stream after its entries.
-func (s *streamReader) state(ctx context.Context) error {
-	all, err := s.describe(ctx, "XINFO", "STREAM", s.key.Name)
-	if err != nil {
-		return err
-	}
-	var build [][]string
-	if !s.key.More { // there were no entries
-		build = append(build, []string{"XADD", "MAXLEN", "0", "0-1", "", ""})
-	}
-	set := []string{"XSETID", all[0]["last-generated-id"]}
-	if added, ok := all[0]["entries-added"]; ok { // since Redis 7
-		set = append(set, "ENTRIESADDED", added, "MAXDELETEDID", all[0]["max-deleted-entry-id"])
-	}
-	build = append(append(build, set), buildSettings(all[0]["idmp-duration"], all[0]["idmp-maxsize"])...)
-	if tracked := all[0]["iids-tracked"]; tracked != "" && tracked != "0" && !s.plain {
-		var messages [][]string
-		if messages, s.key.LostMessages, err = s.messages(ctx); err != nil {
-			return err
-		}
-		build = append(build, messages...)
-	}
-	for some := range slices.Chunk(build, partElements) {
-		if err := s.part(ctx, some); err != nil {
-			return err
+		if err != nil && !errors.Is(err, stopped) {
+			yield(nil, err)
 		}
 	}
-	groups, err := s.describe(ctx, "XINFO", "GROUPS", s.key.Name)
-	if err != nil {
-		return err
-	}
-	for _, g := range groups {
-		if err := s.group(ctx, g); err != nil && !errors.Is(err, errGone) {
-			return err
-		}
-	}
-	return nil
-}
-
-func (s *streamReader) group(ctx context.Context, g map[string]string) error {
-	name := g["name"]
-	create := []string{"XGROUP", "CREATE", name, g["last-delivered-id"]}
-	if read, ok := g["entries-read"]; ok {
-		create = append(create, "ENTRIESREAD", read)
-	}
-	build := [][]string{create}
-	consumers, err := s.describe(ctx, "XINFO", "CONSUMERS", s.key.Name, name)
-	if err != nil {
-		return err
-	}
-	for _, c := range consumers {
-		if c["name"] != "" || c["pending"] == "0" { // Writer.forOlderStreams creates the consumer without a name, by XCLAIM
-			build = append(build, []string{"XGROUP", "CREATECONSUMER", name, c["name"]})
-		}
-	}
-	if err := s.part(ctx, build); err != nil {
-		return err
-	}
-	return s.pages(ctx, func(from string, count int) []any { return []any{"XPENDING", s.key.Name, name, from, "+", count} },
-		func(page [][]any) ([][]string, error) { return s.pending(ctx, name, page) })
-}
-
-// maxIdle is about 30 years, in milliseconds. A longer time since a delivery counts from 1970.
-const maxIdle = 1e12
-
-// pending returns the commands that build pending entries. It leaves out deleted entries, because XCLAIM ignores them.
-func (s *streamReader) pending(ctx context.Context, group string, page [][]any) (build [][]string, err error) {
-	if len(page) == 0 {
-		return nil, nil
-	}
-	commands := make([][]any, len(page))
-	for i, entry := range page {
-		commands[i] = []any{"XRANGE", s.key.Name, entry[0], entry[0]}
-	}
-	replies, err := s.ask(ctx, commands)
-	if err != nil {
-		return nil, err
-	}
-	for i, entry := range page {
-		if err := problem(replies[i]); err != nil && !isWrongType(err) {
-			return nil, fmt.Errorf("key %q: answer to XRANGE: %w", s.key.Name, err)
-		}
-		if found, _ := replies[i].([]any); len(found) == 0 {
-			continue
-		}
-		id, consumer, idle, deliveries := entry[0], entry[1], entry[len(entry)-2], entry[len(entry)-1]
-		option := "IDLE"
-		if ms, _ := idle.(int64); ms < 0 || ms > maxIdle { // every consumer may claim the entry at once
-			if consumer == "" {
-				build = append(build, buildReleased(group, fmt.Sprint(id), fmt.Sprint(deliveries)))
-				continue
-			}
-			option, idle = "TIME", 0
-		}
-		build = append(build, []string{
-			"XCLAIM", group, fmt.Sprint(consumer), "0", fmt.Sprint(id), option, fmt.Sprint(idle),
-			"RETRYCOUNT", fmt.Sprint(deliveries), "FORCE", "JUSTID",
-		})
-	}
-	return build, nil
 }
 
 // describe returns the fields of the objects in a reply to XINFO, without those that are nil.

@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"iter"
-	"math"
 	"slices"
-	"strconv"
 
 	"github.com/quorddb/quord/internal/redis/rdb"
 )
@@ -21,73 +19,27 @@ func samePayload(a, b string) bool {
 	}
 	x, errX := rdb.Parse([]byte(a), maxPayload)
 	y, errY := rdb.Parse([]byte(b), maxPayload)
-	return errX == nil && errY == nil && x.Kind == rdb.Stream && y.Kind == rdb.Stream && slices.EqualFunc(buildOf(x), buildOf(y), sameWords)
+	if errX != nil || errY != nil || x.Kind != rdb.Stream || y.Kind != rdb.Stream {
+		return false
+	}
+	return sameState(y.Stream(), x.Stream()) && slices.EqualFunc(entriesOf(x), entriesOf(y), slices.Equal)
 }
 
-// buildOf returns the commands that build a stream, as streamReader does.
-func buildOf(v *rdb.Value) (build [][]string) {
+func entriesOf(v *rdb.Value) (build [][]string) {
 	for e := range v.Entries() {
 		build = append(build, BuildEntry(e))
-	}
-	// Servers forget the expired messages of producers at different times.
-	return append(build, slices.DeleteFunc(BuildState(v.Stream()), isMessage)...)
-}
-
-// BuildEntry returns the command of Key.Build that adds an entry to a stream.
-func BuildEntry(e rdb.StreamEntry) []string {
-	words := []string{"XADD", formatID(e.ID)}
-	for _, field := range e.Fields {
-		words = append(words, string(field))
-	}
-	return words
-}
-
-// BuildState returns the commands of Key.Build that follow the entries of a stream.
-func BuildState(s *rdb.StreamInfo) (build [][]string) {
-	build = append(build, []string{"XSETID", formatID(s.Last), "ENTRIESADDED", strconv.FormatUint(s.Added, 10), "MAXDELETEDID", formatID(s.Deleted)})
-	if p := s.Producers; p != nil {
-		build = append(build, buildSettings(strconv.FormatUint(p.Seconds, 10), strconv.FormatUint(p.Each, 10))...)
-		for m := range p.Messages {
-			build = append(build, buildMessage(m))
-		}
-	}
-	for _, g := range s.Groups {
-		name := string(g.Name)
-		build = append(build, []string{"XGROUP", "CREATE", name, formatID(g.Last), "ENTRIESREAD", strconv.FormatInt(g.Read, 10)})
-		for i, c := range g.Consumers {
-			if len(c.Name) > 0 || !slices.ContainsFunc(g.Pending, func(p rdb.Pending) bool { return p.Consumer == i }) { // as in streamReader.group
-				build = append(build, []string{"XGROUP", "CREATECONSUMER", name, string(c.Name)})
-			}
-		}
-		for _, p := range g.Pending {
-			if p.Consumer < 0 || len(g.Consumers[p.Consumer].Name) == 0 && p.Delivered == 0 {
-				build = append(build, buildReleased(name, formatID(p.ID), strconv.FormatUint(p.Deliveries, 10)))
-				continue
-			}
-			build = append(build, []string{
-				"XCLAIM", name, string(g.Consumers[p.Consumer].Name), "0", formatID(p.ID), "TIME", strconv.FormatInt(p.Delivered, 10),
-				"RETRYCOUNT", strconv.FormatUint(p.Deliveries, 10), "FORCE", "JUSTID",
-			})
-		}
 	}
 	return build
 }
 
-// sameWords reports whether two commands build the same part of a stream. The time since a delivery does not matter. Older versions
-// of Redis lack the counters at the end of XSETID and XGROUP.
-func sameWords(a, b []string) bool {
-	switch a[0] {
-	case "XCLAIM":
-		const idle = 5 // IDLE or TIME, and its value
-		return len(a) == len(b) && slices.Equal(a[:idle], b[:idle]) && slices.Equal(a[idle+2:], b[idle+2:])
-	case "XSETID", "XGROUP":
-		n := min(len(a), len(b))
-		return slices.Equal(a[:n], b[:n])
-	}
-	return slices.Equal(a, b)
+// sameState reports whether a stream has the wanted state, but for minor changes.
+func sameState(have, want *rdb.StreamInfo) bool {
+	same := have.Last == want.Last && have.Deleted == want.Deleted && have.Added == want.Added
+	eachChange(have, want, func(c change) { same = same && c.minor })
+	return same
 }
 
-// cursor goes through the commands that build a stream.
+// cursor goes through the commands that build a stream or a sketch.
 type cursor struct {
 	words []string // the present command; nil at the end
 	// cutShort is set if the commands have ended early, because the key was deleted or replaced, or cannot be read.
@@ -104,165 +56,116 @@ func (c *cursor) advance() (err error) {
 	return err
 }
 
-func (c *cursor) isEntry() bool {
-	return len(c.words) > 0 && c.words[0] == "XADD" && c.words[1] != "MAXLEN"
-}
-
-// id returns the ID of an entry. Everything after the entries has the largest ID.
-func (c *cursor) id() rdb.StreamID {
-	if c.isEntry() {
-		return parseID(c.words[1])
-	}
-	return rdb.StreamID{Time: math.MaxUint64, Number: math.MaxUint64}
-}
-
-// cursors returns a cursor before the first command for a key of each server. The caller calls stop after their use.
-func (d *Differ) cursors(ctx context.Context, k *Key) (from, to *cursor, stop func()) {
-	nextOfFrom, stopFrom := iter.Pull2(d.From.build(ctx, k))
-	nextOfTo, stopTo := iter.Pull2(d.To.build(ctx, k))
-	return &cursor{next: nextOfFrom}, &cursor{next: nextOfTo}, func() { stopFrom(); stopTo() }
-}
-
 // mergeStream reads a stream from both servers at the same time, and writes only the differences. It returns false if no command can
 // do so; then the stream has to be written as a whole.
-func (d *Differ) mergeStream(ctx context.Context, k *Key) (bool, error) {
-	from, to, stop := d.cursors(ctx, k)
-	defer stop()
-	if err := errors.Join(from.advance(), to.advance()); err != nil {
-		return false, err
+func (d *Differ) mergeStream(ctx context.Context, k *Key) (merged bool, err error) {
+	from, err := k.stream, nil
+	if from == nil {
+		from, err = d.From.findStream(ctx, k.Name)
 	}
-	if ok, err := d.mergeEntries(ctx, k, from, to); !ok || err != nil {
-		return false, err
+	var to *largeStream
+	if err == nil {
+		to, err = d.To.findStream(ctx, k.Name)
 	}
-	for !d.large.changed && (from.words != nil || to.words != nil) {
-		d.large.changed = from.words == nil || to.words == nil || !sameWords(from.words, to.words)
-		if err := errors.Join(from.advance(), to.advance()); err != nil {
-			return false, err
-		}
+	if err == nil {
+		merged, err = d.merge(ctx, k, from, to)
 	}
-	if !d.large.changed {
-		return true, nil
-	}
-	return true, d.renewGroups(ctx, k)
-}
-
-// mergeEntries removes the entries that only To has, and adds the latest ones of From. It returns false if another entry is missing
-// or differs, because XADD adds only at the end.
-func (d *Differ) mergeEntries(ctx context.Context, k *Key, from, to *cursor) (bool, error) {
-	if from.isEntry() && to.id().Compare(from.id()) < 0 { // From was trimmed
-		d.large.changed = true
-		if err := d.Writer.do(ctx, k, "XTRIM", k.Name, "MINID", from.words[1]); err != nil {
-			return false, err
-		}
-		for to.id().Compare(from.id()) < 0 {
-			if err := to.advance(); err != nil {
-				return false, err
-			}
-		}
-	}
-	deleted, added := false, false
-	for from.isEntry() || to.isEntry() {
-		var err error
-		if from.isEntry() {
-			d.large.last = from.id()
-		}
-		switch order := from.id().Compare(to.id()); {
-		case order > 0:
-			deleted, d.large.changed = true, true
-			err = errors.Join(d.Writer.do(ctx, k, "XDEL", k.Name, to.words[1]), to.advance())
-		case order < 0:
-			if to.isEntry() || to.words == nil {
-				return false, nil
-			}
-			entry := &Key{Database: k.Database, Name: k.Name, Type: Stream, Build: [][]string{from.words}, More: true}
-			if !added { // To may know a later ID, because From had added the entry while it was read
-				if len(to.words) > 5 && from.id().Compare(parseID(to.words[5])) <= 0 {
-					return false, nil // XSETID refuses an ID before the largest deleted one
-				}
-				entry.Build = [][]string{{"XSETID", before(from.words[1])}, from.words}
-			}
-			added, d.large.changed = true, true
-			err = errors.Join(d.Writer.Write(ctx, entry), from.advance())
-		case !slices.Equal(from.words, to.words):
-			return false, nil
-		default:
-			err = errors.Join(from.advance(), to.advance())
-		}
-		if err != nil {
-			return false, err
-		}
-	}
-	return !deleted || !slices.Contains(from.words, "0-0"), nil // XSETID cannot reset the largest deleted ID to 0-0
-}
-
-// renewGroups writes the counters, the settings, the messages, the consumer groups and the pending entries of a stream again.
-func (d *Differ) renewGroups(ctx context.Context, k *Key) error {
-	to := streamReader{ask: d.To.Ask, key: *k}
-	groups, err := to.describe(ctx, "XINFO", "GROUPS", k.Name)
-	if err != nil && !errors.Is(err, errGone) {
-		return err
-	}
-	for _, g := range groups {
-		if err := d.Writer.do(ctx, k, "XGROUP", "DESTROY", k.Name, g["name"]); err != nil {
-			return err
-		}
-	}
-	from := streamReader{ask: d.From.Ask, key: *k, count: firstElements, yield: func(k *Key) error { return d.Writer.Write(ctx, k) }}
-	from.key.More, from.key.Elements, from.last = true, nil, d.large.last
-	if err = d.resetSettings(ctx, &from, &to); err == nil {
-		err = from.state(ctx)
-	}
-	if errors.Is(err, errGone) {
-		return nil
-	}
-	return err
-}
-
-// resetSettings gives a stream the default settings for its producers if only From has them, because no command of Key.Build does that.
-func (d *Differ) resetSettings(ctx context.Context, from, to *streamReader) error {
-	if has, err := to.hasSettings(ctx); !has || err != nil {
-		return err
-	}
-	if has, err := from.hasSettings(ctx); has || err != nil {
-		return err
-	}
-	defaults := rdb.NewProducers()
-	return d.Writer.do(ctx, &to.key, "XCFGSET", to.key.Name,
-		"IDMP-DURATION", strconv.FormatUint(defaults.Seconds, 10), "IDMP-MAXSIZE", strconv.FormatUint(defaults.Each, 10))
-}
-
-// hasSettings reports whether the stream has other settings for its producers than the defaults. One that is gone has none.
-func (s *streamReader) hasSettings(ctx context.Context) (bool, error) {
-	all, err := s.describe(ctx, "XINFO", "STREAM", s.key.Name)
 	if errors.Is(err, errGone) {
 		return false, nil
 	}
-	return err == nil && buildSettings(all[0]["idmp-duration"], all[0]["idmp-maxsize"]) != nil, err
+	return merged, err
 }
 
-// build yields the commands that build the stream or the filter with the name and the type of a key, or an error. It leaves the messages of
-// producers out, as buildOf does. The error is errGone if a filter is not read to its end.
-func (r *Reader) build(ctx context.Context, of *Key) iter.Seq2[[]string, error] {
-	return func(yield func([]string, error) bool) {
-		all, err := r.describe(ctx, []string{of.Name})
-		changed, refused := len(all) != 1 || all[0].key.Type != of.Type, false
-		if err == nil && !changed {
-			all[0].plain = true
-			changed, err = r.readBuild(ctx, &all[0], func(k *Key) error {
-				refused = k.Refused != nil
-				for _, words := range k.Build {
-					if !yield(words, nil) {
-						return ErrSkip
-					}
-				}
-				return nil
-			})
+// findStream is like openStream for a name.
+func (r *Reader) findStream(ctx context.Context, name string) (*largeStream, error) {
+	all, err := r.describe(ctx, []string{name})
+	if err != nil {
+		return nil, err
+	}
+	if len(all) != 1 || all[0].key.Type != Stream {
+		return nil, errGone
+	}
+	return r.openStream(ctx, &all[0])
+}
+
+func (d *Differ) merge(ctx context.Context, k *Key, from, to *largeStream) (bool, error) {
+	have, want := to.state, *from.state
+	write := func(words []string) error {
+		return d.Writer.Write(ctx, &Key{Database: k.Database, Name: k.Name, Type: Stream, Build: [][]string{words}, More: true})
+	}
+	b := &StreamBuilder{Add: write, Referenced: Referenced(&want), inPlace: true, uncounted: from.uncounted || to.uncounted}
+	if b.uncounted {
+		want.Added, want.Deleted = have.Added, have.Deleted
+	}
+	if want.Deleted == (rdb.StreamID{}) && slices.Contains(b.Referenced, have.Deleted) { // the deletion of its placeholder has set it
+		want.Deleted = have.Deleted
+	}
+	// XSETID cannot reset the highest deleted ID to 0-0, and Redis refuses a last ID below that one.
+	keepsNone := want.Deleted == rdb.StreamID{} && !b.uncounted
+	if keepsNone && have.Deleted != want.Deleted || have.Last.Compare(want.Last) > 0 {
+		return false, nil
+	}
+	if from.key.LostMessages == nil && k.LostMessages == nil && knowsMore(producersOf(have), producersOf(&want), to.now()) {
+		return false, nil
+	}
+	added, ok, err := mergeEntries(ctx, b, from, to)
+	d.large.changed = d.large.changed || added
+	if !ok || err != nil || keepsNone && len(b.deleted) > 0 {
+		return false, err
+	}
+	eachChange(have, &want, func(c change) { ok = ok && (!b.lacks(c.entry) || c.minor && c.entry.Compare(have.Last) <= 0) })
+	if !ok {
+		return false, nil
+	}
+	if k.LostMessages != nil {
+		d.Writer.lose(k.Name, k.LostMessages)
+	}
+	differs := added || b.surplus > 0 || !sameState(have, &want)
+	if d.large.changed = d.large.changed || differs; differs {
+		b.setCounters(&want)
+	}
+	eachChange(have, &want, func(c change) {
+		// Without its entry, XCLAIM would drop a pending entry. A message is refused then, which the Writer reports.
+		if !b.lacks(c.entry) || differs && isMessage(c.words) && to.key.LostMessages == nil {
+			b.add(c.words...)
 		}
-		if err == nil && (changed || refused) {
-			err = errGone
-		}
-		if err != nil {
-			yield(nil, err)
+	})
+	if differs {
+		b.removeSurplus(&want)
+	}
+	return true, b.err
+}
+
+// mergeEntries passes the entries of both streams to a builder, which adds the latest ones. ok is false if another entry is missing or
+// differs, because XADD adds only at the end.
+func mergeEntries(ctx context.Context, b *StreamBuilder, from, to *largeStream) (added, ok bool, err error) {
+	next, stop := iter.Pull2(to.entries(ctx))
+	defer stop()
+	old := cursor{next: next}
+	err = old.advance()
+	dropBefore := func(words []string) {
+		for err == nil && old.words != nil && (words == nil || parseID(old.words[1]).Compare(parseID(words[1])) < 0) {
+			b.drop(parseID(old.words[1]))
+			err = old.advance()
 		}
 	}
+	for words, unread := range from.entries(ctx) {
+		if err = errors.Join(err, unread); err == nil {
+			dropBefore(words)
+		}
+		switch {
+		case err != nil || old.cutShort:
+			return added, false, err
+		case slices.Equal(words, old.words):
+			b.keep(parseID(words[1]))
+			err = old.advance()
+		case parseID(words[1]).Compare(to.state.Last) <= 0:
+			return added, false, nil
+		default:
+			added, err = true, b.Entry(words)
+		}
+	}
+	dropBefore(nil)
+	b.endEntries()
+	return added, !old.cutShort, err
 }

@@ -1,7 +1,6 @@
 package keycopy
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -39,48 +38,6 @@ func (k *Key) HasMessages() bool {
 		return true
 	}
 	return false
-}
-
-// messages returns the commands that build the messages of the stream, or why they cannot be read. It leaves out those whose entries were
-// added after the others were read.
-func (s *streamReader) messages(ctx context.Context) (build [][]string, lost, err error) {
-	replies, err := s.ask(ctx, [][]any{{"MEMORY", "USAGE", s.key.Name}})
-	if err != nil {
-		return nil, nil, err
-	}
-	if size, _ := replies[0].(int64); size > maxPayload {
-		return nil, errLongStream, nil
-	}
-	if replies, err = s.ask(ctx, [][]any{{"DUMP", s.key.Name}}); err != nil {
-		return nil, nil, err
-	}
-	if replies[0] == nil {
-		return nil, nil, errGone
-	}
-	payload, _ := replies[0].(string)
-	v, unread := rdb.Parse([]byte(payload), len(payload)+maxPayload)
-	switch refusal := problem(replies[0]); {
-	case refusal != nil:
-		return nil, fmt.Errorf("answer to DUMP: %w", refusal), nil
-	case unread != nil:
-		return nil, fmt.Errorf("the payload of DUMP: %w", unread), nil
-	case v.Kind != rdb.Stream:
-		return nil, nil, errGone
-	case v.Stream().Producers == nil:
-		return nil, nil, nil
-	}
-	later := map[rdb.StreamID]bool{}
-	for e := range v.Entries() {
-		if e.ID.Compare(s.last) > 0 {
-			later[e.ID] = true
-		}
-	}
-	for m := range v.Stream().Producers.Messages {
-		if !later[m.ID] {
-			build = append(build, buildMessage(m))
-		}
-	}
-	return build, nil, nil
 }
 
 // lose reports that a stream lacks messages.

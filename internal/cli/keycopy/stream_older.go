@@ -3,7 +3,6 @@ package keycopy
 import (
 	"context"
 	"fmt"
-	"strconv"
 	"strings"
 
 	"github.com/quorddb/quord/internal/redis/rdb"
@@ -15,15 +14,6 @@ import (
 // buildReleased returns the command of Key.Build for a pending entry without a consumer.
 func buildReleased(group, id, deliveries string) []string {
 	return []string{"XNACK", group, "FAIL", "IDS", "1", id, "RETRYCOUNT", deliveries, "FORCE"}
-}
-
-// buildSettings returns the command of Key.Build for the settings of idempotent producers, unless they are unknown or the defaults.
-func buildSettings(seconds, each string) [][]string {
-	defaults := rdb.NewProducers()
-	if seconds == "" || each == "" || seconds == strconv.FormatUint(defaults.Seconds, 10) && each == strconv.FormatUint(defaults.Each, 10) {
-		return nil
-	}
-	return [][]string{{"XCFGSET", "IDMP-DURATION", seconds, "IDMP-MAXSIZE", each}}
 }
 
 // olderBuild returns the commands of Key.Build for an older target, and whether they differ.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"slices"
 	"strings"
 )
 
@@ -11,11 +12,16 @@ import (
 type Writer struct {
 	// Ask sends commands to a database.
 	Ask func(ctx context.Context, database int, commands [][]any) ([]any, error)
-	// Before, if not nil, is called with the names of the next keys before they are stored.
-	Before func(ctx context.Context, database int, names []string) error
+	// Before, if not nil, is called with the names of the next keys before they are stored. Some are staging names, and Gone is called for those
+	// when the server no longer has them.
+	Before, Gone func(ctx context.Context, database int, names []string) error
 	// Refused, if not nil, is called for each key that cannot be stored. The server then does not have the key: neither an earlier
 	// value nor a part of the new one. If Refused is nil, such a key is an error.
 	Refused func(ctx context.Context, database int, name string, reason error) error
+	// KeepsEarlier leaves the earlier value of a refused key as it is.
+	KeepsEarlier bool
+	// InPlace, if not nil, reports whether a key is built under its own name. Such a key needs no End, and clients see its parts.
+	InPlace func(name string) bool
 	// LostMessages, if not nil, is called for a stream that is stored without some messages of its idempotent producers, maybe several times.
 	LostMessages func(database int, name string, reason error)
 	// NoPXAT is for servers before Redis 6.2, whose SET lacks that option.
@@ -27,8 +33,17 @@ type Writer struct {
 	hasXNack *bool    // nil until a stream needs the answer
 	database int
 	commands [][]any
-	names    []string // of each command's key
+	owners   []owner // of each command
 	bytes    int
+
+	open  *staging   // the last key, if it has a staging name
+	ended []*staging // the earlier ones that Flush has not renamed yet
+}
+
+// owner is the key that a command belongs to.
+type owner struct {
+	name    string
+	staging *staging // or nil
 }
 
 // A Writer sends its commands when it has collected this many commands or bytes.
@@ -40,23 +55,39 @@ const (
 	wordBytes = 64
 )
 
-// Write stores a key, in place of its earlier value. After an error it is unknown which keys since the last Flush are stored.
+// Write stores a key, in place of its earlier value. Clients see either that one or the whole new one. The caller calls End after the last
+// part of a key whose first one is Partial. After an error it is unknown which keys since the last Flush are stored.
 func (w *Writer) Write(ctx context.Context, k *Key) error {
 	if err := w.choose(ctx, k.Database); err != nil {
 		return err
 	}
-	if k.Refused != nil {
+	begins := k.Name != w.last || !k.More || k.Refused != nil
+	if begins {
+		w.Discard()
+	}
+	if k.Refused != nil || begins && w.awaits(k.Name) {
 		if err := w.Flush(ctx); err != nil {
 			return err
 		}
-		return w.refuse(ctx, k.Name, k.Refused)
 	}
-	if k.Name != w.last || !k.More {
-		w.written, w.last, w.skip = append(w.written, k.Name), k.Name, false
+	if k.Refused != nil {
+		return w.refuse(ctx, k.Name, k.Refused, true)
+	}
+	if begins {
+		w.written, w.last = append(w.written, k.Name), k.Name
 	}
 	if w.skip {
 		return nil
 	}
+	err := w.write(ctx, k)
+	if err == nil && !k.More && !k.Partial && w.open != nil {
+		w.End()
+	}
+	return err
+}
+
+// write adds the commands for a key or a part, and sends them if they are many.
+func (w *Writer) write(ctx context.Context, k *Key) error {
 	if k.LostMessages != nil {
 		w.lose(k.Name, k.LostMessages)
 	}
@@ -73,14 +104,16 @@ func (w *Writer) Write(ctx context.Context, k *Key) error {
 		return err
 	}
 	if k.Type == String || k.Type.hasBuild() || k.IsPayload() {
-		w.add(k)
+		w.add(w.staged(k, k.Build != nil))
 		return w.flushFull(ctx)
 	}
-	piece, together := *k, 1
+	together := 1
 	if k.Type == Hash || k.Type == SortedSet {
 		together = 2
 	}
-	for piece.Elements = range pieces(k.Elements, together) {
+	all := slices.Collect(pieces(k.Elements, together))
+	piece := *w.staged(k, len(all) > 1)
+	for _, piece.Elements = range all {
 		w.add(&piece)
 		if err := w.flushFull(ctx); err != nil || w.skip {
 			return err
@@ -112,14 +145,11 @@ func (w *Writer) choose(ctx context.Context, database int) error {
 	if database == w.database {
 		return nil
 	}
+	w.Discard()
 	err := w.Flush(ctx)
 	w.database = database
-	w.end()
 	return err
 }
-
-// end ends the last key: no other parts follow.
-func (w *Writer) end() { w.last, w.skip = "", false }
 
 func (w *Writer) flushFull(ctx context.Context) error {
 	if len(w.commands) >= maxCommands || w.bytes >= maxBytes {
@@ -129,17 +159,29 @@ func (w *Writer) flushFull(ctx context.Context) error {
 }
 
 // Pending reports whether keys are collected that are not sent yet.
-func (w *Writer) Pending() bool { return len(w.commands) > 0 }
+func (w *Writer) Pending() bool { return len(w.commands)+len(w.ended) > 0 }
 
 // Flush stores all collected keys. After an error, it does not store them again.
 func (w *Writer) Flush(ctx context.Context) error {
+	err := w.sendCommands(ctx)
+	if err == nil {
+		err = w.replace(ctx)
+	}
+	if err != nil {
+		w.giveUp()
+	} else {
+		w.ended = nil
+	}
+	clear(w.commands) // which may hold large values
+	w.commands, w.owners, w.written, w.bytes = w.commands[:0], w.owners[:0], w.written[:0], 0
+	return err
+}
+
+// sendCommands sends the collected commands, and reports the keys that the server refuses.
+func (w *Writer) sendCommands(ctx context.Context) error {
 	if len(w.commands) == 0 {
 		return nil
 	}
-	defer func() {
-		clear(w.commands) // which may hold large values
-		w.commands, w.names, w.written, w.bytes = w.commands[:0], w.names[:0], w.written[:0], 0
-	}()
 	if w.Before != nil {
 		if err := w.Before(ctx, w.database, w.written); err != nil {
 			return err
@@ -150,11 +192,14 @@ func (w *Writer) Flush(ctx context.Context) error {
 		return err
 	}
 	for i := 0; i < len(replies); i++ {
+		name, staged := w.owners[i].name, w.owners[i].staging
+		if w.commands[i][0] == "EXISTS" && replies[i] == int64(0) { // see checkStaged
+			staged.vanished = true
+		}
 		err := problem(replies[i])
-		if err == nil {
+		if err == nil || staged != nil && staged.vanished && isRefusal(err) {
 			continue
 		}
-		name := w.names[i]
 		if w.commands[i][0] == recordMessage && isRefusal(err) {
 			w.lose(name, fmt.Errorf("the target refuses an ID whose entry is deleted or trimmed: %w", err))
 			continue
@@ -165,22 +210,36 @@ func (w *Writer) Flush(ctx context.Context) error {
 		if strings.Contains(err.Error(), "Bad data format") {
 			err = fmt.Errorf("%w: the target may lack the type of the value", err)
 		}
-		if err := w.refuse(ctx, name, explainBitmap(err)); err != nil {
+		_, ofTransaction := replies[i].([]any) // which has executed its other commands
+		if staged != nil {
+			staged.failed = true
+		}
+		if err := w.refuse(ctx, name, explainBitmap(err), staged != nil || !ofTransaction); err != nil {
 			return err
 		}
 		w.skip = w.skip || name == w.last
-		for i+1 < len(replies) && w.names[i+1] == name {
+		for i+1 < len(replies) && w.owners[i+1].name == name {
 			i++ // the other commands for this key
 		}
 	}
 	return nil
 }
 
-// refuse deletes a key that cannot be stored, and reports it.
-func (w *Writer) refuse(ctx context.Context, name string, reason error) error {
+// refuse deletes a key that cannot be stored, and reports it. untouched tells that the key still has its earlier value.
+func (w *Writer) refuse(ctx context.Context, name string, reason error, untouched bool) error {
 	if w.Refused == nil {
 		return fmt.Errorf("store key %q: %w", name, reason)
 	}
+	if !untouched || !w.KeepsEarlier {
+		if err := w.remove(ctx, name); err != nil {
+			return err
+		}
+	}
+	return w.Refused(ctx, w.database, name, reason)
+}
+
+// remove deletes a key that cannot be stored.
+func (w *Writer) remove(ctx context.Context, name string) error {
 	replies, err := w.Ask(ctx, w.database, [][]any{{"DEL", name}})
 	if err == nil && len(replies) > 0 {
 		err = problem(replies[0])
@@ -188,7 +247,7 @@ func (w *Writer) refuse(ctx context.Context, name string, reason error) error {
 	if err != nil && !isRefusal(err) {
 		return fmt.Errorf("delete key %q, which cannot be stored: %w", name, err)
 	}
-	return w.Refused(ctx, w.database, name, reason)
+	return nil
 }
 
 // isRefusal reports whether a server refuses a command because of its arguments, such as a value that is too large. Other codes, such
@@ -211,11 +270,16 @@ func problem(reply any) error {
 }
 
 func (w *Writer) send(k *Key, command ...any) {
-	w.commands, w.names = append(w.commands, command), append(w.names, k.Name)
+	o := owner{k.Name, k.staging}
+	if k.staging != nil {
+		o.name = k.staging.key
+	}
+	w.commands, w.owners = append(w.commands, command), append(w.owners, o)
 }
 
-// add adds the commands that store a key. Clients see either the earlier value or the new one, if it has a single part.
+// add adds the commands that store a key or a part.
 func (w *Writer) add(k *Key) {
+	w.checkStaged(k)
 	w.bytes += len(k.Name)
 	for _, e := range k.Elements {
 		w.bytes += len(e) + wordBytes

@@ -52,7 +52,7 @@ func importDump(ctx context.Context, from File, to *Target, p *Progress) (err er
 	}
 	p.reset()
 	p.total = d.Keys
-	im := importer{to: to, w: w, p: p, noFunctions: from.NoFunctions, noIndexes: from.NoIndexes}
+	im := newImporter(from, to, w, p)
 	if !from.NoIndexes {
 		for _, name := range slices.Sorted(maps.Keys(d.Indexes.Omitted)) {
 			p.omitIndexes(d.Indexes.Omitted[name], name)
@@ -73,6 +73,7 @@ func importDump(ctx context.Context, from File, to *Target, p *Progress) (err er
 		err = im.finish(ctx)
 	}
 	if err != nil {
+		im.discard(ctx)
 		return fmt.Errorf("%w\nsome keys may be imported: repeat the import", err)
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/quorddb/quord/internal/cli/keycopy"
 	"github.com/quorddb/quord/internal/cli/redisfile"
@@ -82,9 +83,10 @@ func importLines(ctx context.Context, lines *lineReader, from File, to *Target, 
 	if err != nil {
 		return err
 	}
-	im := importer{to: to, w: w, p: p, noFunctions: from.NoFunctions, noIndexes: from.NoIndexes}
+	im := newImporter(from, to, w, p)
 	done, first := from.Skip, from.Skip // stored lines; the lines before the present key
 	failed := func(err error) error {
+		im.discard(ctx)
 		if done == 0 {
 			return fmt.Errorf("%s %d: %w\nrepeat the whole import", lines.unit(), lines.number, err)
 		}
@@ -99,6 +101,8 @@ func importLines(ctx context.Context, lines *lineReader, from File, to *Target, 
 			return nil
 		}
 		if err != nil {
+			im.held = nil // the wrong line may be a part of the present key
+			w.Discard()
 			if im.finish(ctx) == nil {
 				done = first
 			}
@@ -106,6 +110,9 @@ func importLines(ctx context.Context, lines *lineReader, from File, to *Target, 
 		}
 		if it.key == nil || !it.key.More {
 			first = lines.number - 1
+			if err := im.writeHeld(ctx, false); err != nil {
+				return failed(err)
+			}
 		}
 		if err := im.store(ctx, it); err != nil {
 			return failed(err)
@@ -169,11 +176,45 @@ type importer struct {
 	one     oneDatabase
 	expired bool // the first part of the present key had expired
 	latest  *keycopy.Key
+	held    *keycopy.Key     // the first part of the present key, until the next item shows whether it is the only one
 	indexes *catalog.Catalog // the definitions that finish stores, or nil
 }
 
+func newImporter(from File, to *Target, w *keycopy.Writer, p *Progress) *importer {
+	w.KeepsEarlier = true // unlike a copy of a running server, a file does not tell that it is outdated
+	return &importer{to: to, w: w, p: p, noFunctions: from.NoFunctions, noIndexes: from.NoIndexes}
+}
+
+// writeHeld writes the held part. more tells that a further part follows. Otherwise the present key ends.
+func (im *importer) writeHeld(ctx context.Context, more bool) error {
+	if k := im.held; k != nil {
+		im.held, k.Partial = nil, more
+		if err := im.w.Write(ctx, k); err != nil {
+			return err
+		}
+	}
+	if !more {
+		im.w.End()
+	}
+	return nil
+}
+
+// discard deletes the parts of the present key after a failure.
+func (im *importer) discard(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), discardTimeout)
+	defer cancel()
+	im.w.Discard()
+	_ = im.w.Flush(ctx) // otherwise the next import overwrites them
+}
+
+// discardTimeout bounds the wait for a target that may be the cause of the failure.
+const discardTimeout = 2 * time.Second
+
 // finish stores the last keys, and then the indexes.
 func (im *importer) finish(ctx context.Context) error {
+	if err := im.writeHeld(ctx, false); err != nil {
+		return err
+	}
 	if err := im.w.Flush(ctx); err != nil || im.indexes == nil {
 		return err
 	}
@@ -203,6 +244,9 @@ func (im *importer) store(ctx context.Context, it item) error {
 		return fmt.Errorf("more: a part of the key %.100q follows the key %.100q: want the lines in the order of the export", k.Name, l.Name)
 	}
 	im.latest = &keycopy.Key{Database: k.Database, Name: k.Name}
+	if err := im.writeHeld(ctx, k.More); err != nil {
+		return err
+	}
 	if !k.More {
 		if im.expired = k.ExpiresAt > 0 && k.ExpiresAt < now(); im.expired {
 			im.p.Expired++
@@ -219,5 +263,9 @@ func (im *importer) store(ctx context.Context, it item) error {
 		return im.p.refuse(ctx, k.Database, k.Name, reason)
 	}
 	im.to.checkNumbers(ctx, k, im.p)
+	if !k.More && k.Refused == nil && k.Type != keycopy.String && !k.IsPayload() {
+		im.held = k
+		return nil
+	}
 	return im.w.Write(ctx, k)
 }

@@ -75,7 +75,7 @@ func toTarget(ctx context.Context, source string, to *Target, p *Progress) (*Mig
 		Read:  to.In(last),
 		Write: func(ctx context.Context, commands [][]any) ([]any, error) { return to.write(ctx, last, commands) },
 	}
-	m.writer.Before = m.copied.Add
+	m.writer.Before, m.writer.Gone = m.copied.Add, m.copied.Remove
 	m.writer.Refused = func(ctx context.Context, database int, name string, reason error) error {
 		m.unsure.add(database, name)
 		return errors.Join(m.refuse(ctx, database, name, reason), m.copied.Remove(ctx, database, []string{name}))
@@ -274,7 +274,7 @@ func (m *Migration) differ(database int) *keycopy.Differ {
 
 func (m *Migration) differFrom(from keycopy.Ask, database int) *keycopy.Differ {
 	source := sourceReader(from, database, m.p)
-	source.Target = m.to.In(m.to.place(database))
+	source.Target, source.Private = m.to.In(m.to.place(database)), m.from == nil
 	return &keycopy.Differ{
 		From:    source,
 		To:      reader(source.Target, database),

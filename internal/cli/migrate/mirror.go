@@ -240,7 +240,7 @@ func (r *Mirror) compareLibraries(ctx context.Context, from keycopy.Private) err
 // compare compares the whole values of some keys.
 func (r *Mirror) compare(ctx context.Context, d *keycopy.Differ, names func(context.Context, func([]string) error) error) error {
 	from := reader(d.From.Ask, d.From.Database)
-	from.Names, from.Target = names, d.From.Target
+	from.Names, from.Target, from.Private = names, d.From.Target, true
 	if err := from.Each(ctx, func(k *keycopy.Key) error {
 		r.m.p.count(k)
 		return r.m.add(ctx, d, k)

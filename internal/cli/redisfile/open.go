@@ -49,6 +49,8 @@ type Dump struct {
 	arriving arrivingSlots
 	rdb      string  // the path of the only file with content, if that is an RDB file
 	replay   *replay // otherwise
+	// referenced has the result of keycopy.Referenced for each large stream of the RDB file.
+	referenced map[name][]rdb.StreamID
 }
 
 // Tail is the unfinished end of an append-only file, as a crash or a full disk leaves it.

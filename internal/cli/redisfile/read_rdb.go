@@ -50,7 +50,7 @@ func (d *Dump) readRDB(in io.Reader, v Visitor) (rest io.Reader, err error) {
 			if r.Protected {
 				v.drop(key.Database, key.Name, keycopy.Protection)
 			}
-			err = readValue(f, key, v)
+			err = d.readValue(f, key, v)
 		case r.Import != nil:
 			d.arriving.begin(r.Import)
 		case r.Lacking != "":
@@ -98,22 +98,30 @@ func library(code string) keycopy.Library {
 type value struct {
 	key          keycopy.Key
 	yield        func(*keycopy.Key) error
-	entries      []rdb.StreamEntry
+	entries      []rdb.StreamEntry     // of a stream, until it turns out to be large
+	builder      keycopy.StreamBuilder // gets them from then on
+	large        bool
 	bitmap       keycopy.BitmapBuilder
 	words, bytes int // of the present part
 	err          error
 }
 
 // readValue passes the parts of the value that comes next in a file to a visitor.
-func readValue(f *rdb.File, key keycopy.Key, to Visitor) error {
+func (d *Dump) readValue(f *rdb.File, key keycopy.Key, to Visitor) error {
 	v := value{key: key, yield: to.Key}
+	v.builder = keycopy.StreamBuilder{Add: v.build, Referenced: d.referenced[name{key.Database, key.Name}]}
 	err := f.Value(rdb.Parts{
 		Element: func(e []byte) bool { return v.add(string(e)) },
 		Member:  func(m []byte, score float64) bool { return v.add(string(m), formatScore(score)) },
 		Field:   v.field,
 		Entry:   v.entry,
-		Stream:  v.stream,
-		Long:    v.long,
+		Stream: func(s *rdb.StreamInfo) bool {
+			if v.large {
+				d.noteReferenced(name{key.Database, key.Name}, s)
+			}
+			return v.stream(s)
+		},
+		Long: v.long,
 		Expiring: func(member []byte, at int64) bool {
 			if at <= time.Now().UnixMilli() {
 				return true
@@ -158,42 +166,52 @@ func (v *value) field(f rdb.Field) bool {
 // entry adds an entry of a stream. A small stream becomes a payload, which keeps all details of its consumer groups. A
 // large one becomes the commands that build it.
 func (v *value) entry(e rdb.StreamEntry) bool {
-	if v.key.More {
-		return v.build(keycopy.BuildEntry(e))
+	if v.large {
+		return v.builder.Entry(keycopy.BuildEntry(e)) == nil
 	}
 	e.Fields = slices.Clone(e.Fields)
 	for i, field := range e.Fields {
 		e.Fields[i], v.bytes = slices.Clone(field), v.bytes+len(field)+entryFieldBytes
 	}
-	if v.entries = append(v.entries, e); v.bytes < partBytes {
-		return true
-	}
-	for _, e := range v.entries {
-		v.key.Build = append(v.key.Build, keycopy.BuildEntry(e))
-	}
-	v.entries = nil
-	return v.flush()
+	v.entries = append(v.entries, e)
+	return v.bytes < partBytes || v.beginBuild()
 }
 
 // entryFieldBytes is the memory that a field of an entry takes in addition to its bytes.
 const entryFieldBytes = 32
 
-func (v *value) stream(s *rdb.StreamInfo) bool {
-	if !v.key.More {
-		v.key.Elements = []string{string(rdb.AppendStream(nil, s, slices.Values(v.entries)))}
-		return true
-	}
-	for _, words := range keycopy.BuildState(s) {
-		if !v.build(words) {
-			return false
-		}
-	}
-	return true
+// beginBuild passes the entries so far to the builder.
+func (v *value) beginBuild() bool {
+	entries := v.entries
+	v.entries, v.bytes, v.large = nil, 0, true
+	return !slices.ContainsFunc(entries, func(e rdb.StreamEntry) bool { return !v.entry(e) })
 }
 
-func (v *value) build(words []string) bool {
+func (v *value) stream(s *rdb.StreamInfo) bool {
+	if !v.large {
+		payload := rdb.AppendStream(nil, s, slices.Values(v.entries))
+		if len(payload) < 2*partBytes {
+			v.key.Elements = []string{string(payload)}
+			return true
+		}
+		v.builder.Referenced = keycopy.Referenced(s) // its groups are large
+	}
+	return v.beginBuild() && v.builder.End(s) == nil
+}
+
+// noteReferenced keeps the IDs that the state of a large stream refers to. They follow its entries, so only the next reading of the file
+// can use them.
+func (d *Dump) noteReferenced(stream name, s *rdb.StreamInfo) {
+	if d.referenced == nil {
+		d.referenced = map[name][]rdb.StreamID{}
+	}
+	d.referenced[stream] = keycopy.Referenced(s)
+}
+
+func (v *value) build(words []string) error {
 	v.key.Build = append(v.key.Build, words)
-	return v.grown(words)
+	v.grown(words)
+	return v.err
 }
 
 // grown counts the words that were added, and passes on the part if it is full. It returns false after an error.

@@ -61,6 +61,7 @@ func newReplay() (*replay, error) {
 	r := &replay{server: server, refused: map[name]error{}, lost: map[name]error{}, rounded: map[float64]bool{}, now: time.Now().UnixMilli()}
 	r.arriving, r.dropped = new(arrivingSlots), map[property]bool{}
 	r.writer = keycopy.Writer{Ask: server.Ask, Refused: r.refuse, LostMessages: r.lose}
+	r.writer.InPlace = func(string) bool { return true } // the server has no other clients
 	return r, nil
 }
 
@@ -397,7 +398,8 @@ func (r *replay) count(ctx context.Context) (databases map[int]bool, keys int64,
 // each passes the keys and libraries of the server to a visitor.
 func (r *replay) each(ctx context.Context, v Visitor) error {
 	for database := range scratch.Databases {
-		reader := keycopy.Reader{Ask: r.in(database), Database: database, NoLongGet: r.noLongGet}
+		reader := keycopy.Reader{Ask: r.in(database), Database: database, NoLongGet: r.noLongGet, Private: true}
+		reader.Now = func() int64 { return time.Now().UnixMilli() }
 		err := reader.Each(ctx, func(k *keycopy.Key) error {
 			if r.refused[name{database, k.Name}] != nil {
 				return keycopy.ErrSkip

@@ -44,8 +44,19 @@ func (s *stream) add(words []string, now int64) (err error) {
 		}
 		s.entries = append(s.entries, e)
 	case words[0] == "XSETID":
-		s.info.Last, s.info.Deleted = streamID(words[1]), streamID(words[len(words)-1])
-		s.info.Added = uint64(number("ENTRIESADDED", 0))
+		if s.info.Last = streamID(words[1]); len(words) > 2 {
+			s.info.Added, s.info.Deleted = uint64(number("ENTRIESADDED", 0)), streamID(words[len(words)-1])
+		}
+	case words[0] == "XTRIM" && words[1] == "MAXLEN": // of placeholders, as are the next two
+		s.entries = nil
+	case words[0] == "XTRIM":
+		s.entries = s.entries[s.find(streamID(words[2])):]
+	case words[0] == "XDEL":
+		for _, id := range words[1:] {
+			if i := s.find(streamID(id)); i < len(s.entries) {
+				s.entries[i].Fields = nil
+			}
+		}
 	case words[0] == "XGROUP" && words[1] == "CREATE":
 		s.info.Groups = append(s.info.Groups, rdb.Group{Name: []byte(words[2]), Last: streamID(words[3]), Read: number("ENTRIESREAD", -1)})
 	case words[0] == "XGROUP":
@@ -71,7 +82,17 @@ func (s *stream) add(words []string, now int64) (err error) {
 	return err
 }
 
+// find returns the index of the first entry from an ID on.
+func (s *stream) find(id rdb.StreamID) int {
+	i, _ := slices.BinarySearchFunc(s.entries, id, func(e rdb.StreamEntry, id rdb.StreamID) int { return e.ID.Compare(id) })
+	return i
+}
+
 func (s *stream) writeTo(f *rdb.FileWriter) {
+	s.entries = slices.DeleteFunc(s.entries, func(e rdb.StreamEntry) bool { return e.Fields == nil })
+	for _, g := range s.info.Groups { // the released entries have come last
+		slices.SortFunc(g.Pending, func(a, b rdb.Pending) int { return a.ID.Compare(b.ID) })
+	}
 	f.Payload(s.key, rdb.AppendStream(nil, s.info.Plain(), slices.Values(s.entries)))
 }
 

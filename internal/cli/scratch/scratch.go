@@ -188,7 +188,7 @@ func (s *Server) execute(database int, args [][]byte) (any, error) {
 	if args = translate(args); args == nil {
 		return "OK", nil
 	}
-	c := request.NewCommand(args...)
+	c := newCommand(args)
 	c.Database = uint8(database)
 	if c.Spec == nil || c.Spec.Eval == nil {
 		return refusal("unknown command %.64q", args[0]), nil

@@ -9,6 +9,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/rdb"
 	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/redis/resp"
 )
 
 // The least sizes of the parts of a payload in bytes, without their names.
@@ -20,13 +21,7 @@ const namedBytes = 96
 // appendStreamPayload appends the payload of a stream with its consumer groups.
 func appendStreamPayload(v eval.View, key []byte, _ *record.Record, out []byte) []byte {
 	x, _, _ := collection.OpenStream(v, key)
-	room := eval.RoomForPayload(v)
-	info := rdb.StreamInfo{Last: dumpedID(x.Last), Deleted: dumpedID(x.MaxDeleted), Added: x.Added, Producers: dumpedProducers(v, &x, &room)}
-	x.Groups(func(g collection.Group) {
-		if room >= 0 {
-			info.Groups = append(info.Groups, dumpedGroup(v, &g, &room))
-		}
-	})
+	info, room := dumpedState(v, &x)
 	var fields [][]byte
 	return rdb.AppendStreamUpTo(int(room), out, &info, func(yield func(rdb.StreamEntry) bool) {
 		x.Range(collection.StreamID{}, collection.LastStreamID, func(id collection.StreamID, f collection.Fields) bool {
@@ -37,6 +32,31 @@ func appendStreamPayload(v eval.View, key []byte, _ *record.Record, out []byte) 
 			return yield(rdb.StreamEntry{ID: dumpedID(id), Fields: fields})
 		})
 	})
+}
+
+// DumpState is like DUMP for a stream, but leaves out the entries. Only the private server of the command line has it.
+func DumpState(v eval.View, args [][]byte, out []byte) []byte {
+	x, found, ok := collection.OpenStream(v, args[1])
+	if !found || !ok {
+		return resp.AppendNull(out)
+	}
+	info, room := dumpedState(v, &x)
+	if room < 0 {
+		return resp.AppendError(out, "ERR the groups and the producers of the stream are too large for one reply")
+	}
+	return resp.AppendBulk(out, rdb.AppendStream(nil, &info, func(func(rdb.StreamEntry) bool) {}))
+}
+
+// dumpedState returns all of a stream but its entries, and the room that is left for them. It is incomplete if that is negative.
+func dumpedState(v eval.View, x *collection.Stream) (rdb.StreamInfo, eval.PayloadRoom) {
+	room := eval.RoomForPayload(v)
+	info := rdb.StreamInfo{Last: dumpedID(x.Last), Deleted: dumpedID(x.MaxDeleted), Added: x.Added, Producers: dumpedProducers(v, x, &room)}
+	x.Groups(func(g collection.Group) {
+		if room >= 0 {
+			info.Groups = append(info.Groups, dumpedGroup(v, &g, &room))
+		}
+	})
+	return info, room
 }
 
 func dumpedID(id collection.StreamID) rdb.StreamID {

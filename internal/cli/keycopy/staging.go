@@ -1,0 +1,118 @@
+package keycopy
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/quorddb/quord/internal/redis/parts"
+)
+
+// Programs may use a key while it is copied, and a copy may fail at any time. So a Writer builds a key that takes several transactions under
+// its parts.StagingName. It renames the value once the server has confirmed all of it.
+
+// staging is such a key.
+type staging struct {
+	key, name string
+	// mayEmpty is set if the value may be absent between two parts, because fields of a hash have expired.
+	mayEmpty bool
+	// failed is set if the key has to stay as it is. vanished is set if the value has expired or was evicted before its last part.
+	failed, vanished bool
+}
+
+// staged returns a key or a part with the name under which it is written. several tells that k alone takes several transactions.
+func (w *Writer) staged(k *Key, several bool) *Key {
+	if !k.More && (several || k.Partial) && (w.InPlace == nil || !w.InPlace(k.Name)) {
+		w.open = &staging{key: k.Name, name: parts.StagingName(k.Name)}
+		w.written = append(w.written, w.open.name)
+	}
+	if w.open == nil || w.open.key != k.Name {
+		return k
+	}
+	renamed := *k
+	renamed.Name, renamed.staging = w.open.name, w.open
+	return &renamed
+}
+
+// checkStaged adds a question before a further part. Without it, a value that the server has evicted would begin again with this part.
+func (w *Writer) checkStaged(k *Key) {
+	s := k.staging
+	if s == nil {
+		return
+	}
+	if k.More && !s.mayEmpty {
+		w.send(k, "EXISTS", k.Name)
+	}
+	s.mayEmpty = s.mayEmpty || len(k.FieldExpiresAt) > 0
+}
+
+// End tells that the latest key has got all its parts. The next Flush then replaces the key. Without End, the parts of a key whose first one
+// was Partial are deleted when another key begins.
+func (w *Writer) End() {
+	if w.open != nil {
+		w.ended = append(w.ended, w.open)
+	}
+	w.open, w.last, w.skip = nil, "", false
+}
+
+// Discard is like End for a key that lacks parts, and so has to stay as it is.
+func (w *Writer) Discard() {
+	if w.open != nil {
+		w.open.failed = true
+	}
+	w.End()
+}
+
+// giveUp follows an error, after which any value may lack parts. The next Flush tries once to delete them.
+func (w *Writer) giveUp() {
+	w.ended = slices.DeleteFunc(w.ended, func(s *staging) bool { return s.failed })
+	for _, s := range w.ended {
+		s.failed = true
+	}
+	if w.open != nil {
+		w.open.failed = true
+	}
+}
+
+// awaits reports whether a key must not be written before the next Flush, which would undo that. Long names may share a staging name.
+func (w *Writer) awaits(key string) bool {
+	return slices.ContainsFunc(w.ended, func(s *staging) bool { return s.key == key || len(key) > shortName })
+}
+
+// replace renames the values that have ended, and deletes those that are not whole.
+func (w *Writer) replace(ctx context.Context) error {
+	if len(w.ended) == 0 {
+		return nil
+	}
+	var commands [][]any
+	var of []*staging
+	var names []string
+	for _, s := range w.ended {
+		switch {
+		case s.failed:
+			commands = append(commands, []any{"DEL", s.name})
+		case s.vanished:
+			commands = append(commands, []any{"DEL", s.name}, []any{"DEL", s.key})
+		default: // if the value has expired, RENAME fails, and the earlier value must not stay
+			commands = append(commands, []any{"MULTI"}, []any{"DEL", s.key}, []any{"RENAME", s.name, s.key}, []any{"EXEC"})
+		}
+		of, names = append(of, slices.Repeat([]*staging{s}, len(commands)-len(of))...), append(names, s.name)
+	}
+	replies, err := w.Ask(ctx, w.database, commands)
+	for i := 0; i < len(replies) && err == nil; i++ {
+		switch s, refusal := of[i], problem(replies[i]); {
+		case refusal == nil || s.failed || isGone(refusal):
+		case isRefusal(refusal):
+			s.failed = true
+			if err = w.remove(ctx, s.name); err == nil {
+				err = w.refuse(ctx, s.key, refusal, true)
+			}
+		default:
+			err = fmt.Errorf("store key %q: %w", s.key, refusal)
+		}
+	}
+	if err != nil || w.Gone == nil {
+		return err
+	}
+	return w.Gone(ctx, w.database, names)
+}
