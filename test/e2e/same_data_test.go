@@ -108,10 +108,15 @@ func shortText(text string) string {
 // compare fails the test unless a cluster has exactly these keys. It names the first difference of each key.
 func (want dataset) compare(ctx context.Context, t *testing.T, what string, node *redis.Client) {
 	t.Helper()
+	want.compareWith(t, what, readData(ctx, t, node))
+}
+
+// compareWith is like compare for keys that were read already.
+func (want dataset) compareWith(t *testing.T, what string, got dataset) {
+	t.Helper()
 	if len(want) == 0 {
 		t.Fatalf("%s is compared with no keys", what)
 	}
-	got := readData(ctx, t, node)
 	all := maps.Clone(got)
 	maps.Copy(all, want)
 	for _, key := range slices.Sorted(maps.Keys(all)) {
