@@ -1,13 +1,16 @@
 package store_test
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/storage/kv"
 	"github.com/quorddb/quord/internal/storage/store"
 	"github.com/quorddb/quord/internal/storage/store/powercut"
@@ -199,6 +202,59 @@ func TestPowerCutWhileFilesAreCreated(t *testing.T) {
 		}
 		if v, err := s.Get([]byte("k")); err != nil || string(v) != "v" {
 			t.Errorf("disk %d of %d has %q, %v", i, len(disks), v, err)
+		}
+		if err := s.Close(); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// A running store replaces its manifest from time to time. A power failure at any step of that loses no synced Write.
+func TestPowerCutWhileTheManifestIsReplaced(t *testing.T) {
+	type cut struct {
+		disk   *powercut.Disk
+		synced int
+	}
+	random, mem := rand.New(rand.NewPCG(3, 3)), powercut.New()
+	var mu sync.Mutex
+	var cuts []cut
+	synced, manifests := 0, 0
+	watched := errorfs.Wrap(mem, errorfs.InjectorFunc(func(op errorfs.Op) error {
+		mu.Lock()
+		defer mu.Unlock()
+		if synced > 0 && op.Kind == errorfs.OpCreate && strings.HasPrefix(op.Path, "data/MANIFEST-") {
+			manifests++
+		}
+		if manifests > 0 && op.Kind.ReadOrWrite() == errorfs.OpIsWrite && len(cuts) < short.Choose(200, 30) {
+			cuts = append(cuts, cut{mem.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 50, RNG: random}), synced})
+		}
+		return nil
+	}))
+	s, err := store.Open(store.Config{Dir: "data", FS: watched, CheckpointBytes: 1 << 10})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := range 20 {
+		err := put(s, fmt.Sprint("key", i))
+		mu.Lock()
+		synced++
+		mu.Unlock()
+		if err := errors.Join(err, s.Checkpoint()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := s.Close(); err != nil || manifests < 2 {
+		t.Fatalf("after %d new manifests: %v", manifests, err)
+	}
+	for i, c := range cuts {
+		s, err := store.Open(store.Config{Dir: "data", FS: c.disk})
+		if err != nil {
+			t.Fatalf("cut %d: %v", i, err)
+		}
+		for key := range c.synced {
+			if _, err := s.Get(fmt.Append(nil, "key", key)); err != nil {
+				t.Errorf("cut %d, key %d: %v", i, key, err)
+			}
 		}
 		if err := s.Close(); err != nil {
 			t.Fatal(err)
