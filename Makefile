@@ -18,7 +18,7 @@ ARGS ?=
 # depend on real time: they run at the lowest priority while the others wait for elections and timeouts.
 CHECK_STAGES := race-live live differential e2e examples
 CHECK_BESIDE := lint unit race-calm purego
-SOAK_STAGES := copies chaos misses seeds fuzz
+SOAK_STAGES := copies sizes chaos misses seeds fuzz
 SOAK_BESIDE := worlds power residents
 RELEASE_STAGES := s3 failover regions watched story disks upgrade portable aging packaged systemd podman kubernetes race-live-long mutants
 RELEASE_BESIDE := race-long fixed-worlds arm64 amd64v3 sim footprint cross
@@ -34,6 +34,7 @@ CHECKS ?= 100
 SEQUENCES ?= 4
 WORLDS ?= 10
 DRAWS ?= 70
+SIZES ?= drawn
 POWER_CUTS ?= 2000
 CHAOS_TIME ?= 150s
 AGING_TIME ?= 20m
@@ -248,6 +249,10 @@ sim-full: lab ## the papers' figures at full size into doc/figures/, with their 
 .PHONY: differential
 differential: packages valkey ## the same commands for Quord, Redis and Valkey
 	cd test && $(GOTEST) -count 1 -timeout 15m -parallel 4 ./differential
+
+.PHONY: sizes
+sizes: packages valkey ## drawn commands in every context, at each size at which another path begins (all, for an hour: SIZES=all)
+	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -run SizesInEveryContext ./differential -sizes $(SIZES) -seed $(SEED)
 
 # The tests of test/e2e mostly wait, so E2E_PARALLEL of them run at a time. The main job runs alone. `make test` has smoke and policy.
 E2E_PARALLEL ?= 3

@@ -16,7 +16,7 @@ import (
 type Size struct {
 	// Elements is the number of elements of a collection.
 	Elements int
-	// Bytes is the length of a string, and the least length of an element. With 0 they are short.
+	// Bytes is the length of a string or a value, and up to 1 MiB the least length of a member. With 0 they are short.
 	Bytes int
 }
 
@@ -59,7 +59,7 @@ func Operations(size Size, keys [3]string) iter.Seq[Operation] {
 			v.letters[i] = byte('a' + v.random.IntN(26))
 		}
 		v.numbers[element], v.numbers[newNumber] = int64(size.Elements+1)/2, int64(size.Elements)+1
-		v.padding = bytes.Repeat([]byte{'.'}, size.Bytes)
+		v.padding = bytes.Repeat([]byte{'.'}, min(size.Bytes, 1<<20)) // the names in a top-k list have 4 MiB together
 		for _, f := range inputs {
 			fillText := sized("DEL a<k> b<k> c<k> ; " + f.fill)
 			fill := v.expand(fillText, nil)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
@@ -23,45 +24,48 @@ import (
 	"github.com/quorddb/quord/test/cluster"
 )
 
-var allSizes = flag.Bool("all-sizes", false, "compare the commands at every size at which another path begins, which takes minutes")
+var moreSizes = flag.String("sizes", "", "further sizes: `drawn` compares a share of the operations at each, by -seed, in minutes; `all` takes an hour")
 
-// usualSizes are compared in every run, and furtherSizes with -all-sizes.
-var (
-	usualSizes   = []breadth.Size{{Elements: 2, Bytes: eval.LongValue}}
-	furtherSizes = []breadth.Size{
-		{Elements: 129},                              // a collection leaves its record
-		{Elements: 4097},                             // the coordinator fetches a collection in pages; chunks of replies
-		{Elements: 6, Bytes: 4<<10 + 1},              // an element leaves its record; a stored result is long
-		{Elements: 6, Bytes: pipeline.LongReply + 1}, // a reply counts against the memory of replies
-		{Elements: 2, Bytes: eval.LongValue - 1},     // the longest value that is copied, and a string without pieces
-		{Elements: 2, Bytes: 256<<10 + 1},            // a reply is written in chunks; requests are not merged
-		{Elements: 2, Bytes: command.MaxFetched + 1}, // a run has one command; a message takes a lane of its own
-		{Elements: 2, Bytes: wire.FrameSize + 1},     // a message has several frames; two values end an entry
-		{Elements: 1<<16 + 1},                        // a range of members is removed by pages; reads take slower classes
-	}
-)
+// drawnSize is a size at which another path begins. With -sizes drawn, one in oneIn operations is compared.
+type drawnSize struct {
+	elements, bytes, oneIn int
+}
+
+// sizes begins with the one that every run compares.
+var sizes = []drawnSize{
+	{2, eval.LongValue, 1},          // a value is lent; a string has pieces
+	{129, 0, 1},                     // a collection leaves its record
+	{4097, 0, 4},                    // the coordinator fetches a collection in several pages
+	{1<<16 + 1, 0, 48},              // a read takes a slower class; an entry ends early
+	{6, 4<<10 + 1, 2},               // an element leaves its record; a stored result is long
+	{6, pipeline.LongReply + 1, 2},  // a reply counts against the memory of replies
+	{2, eval.LongValue - 1, 2},      // the longest value that is copied
+	{2, 256<<10 + 1, 4},             // a reply is written in chunks; requests are not merged
+	{2, command.MaxFetched + 1, 12}, // a run has one command; a message takes a lane of its own
+	{2, wire.FrameSize + 1, 32},     // a message has several frames; two values end an entry
+}
 
 // Every data command answers as in Redis at every size, however a client sends it and whichever node it asks. Commands of modules are
 // compared with a node that is alone.
 func TestSizesInEveryContext(t *testing.T) {
 	short.Skip(t, short.Program)
 	s := startSized(t)
-	sizes := usualSizes
-	if *allSizes {
-		sizes = slices.Concat(usualSizes, furtherSizes)
+	chosen := map[string][]drawnSize{"": sizes[:1], "drawn": sizes[1:], "all": sizes}[*moreSizes]
+	if chosen == nil {
+		t.Fatalf("-sizes is %q, want drawn or all", *moreSizes)
 	}
-	seen := map[string]bool{}
-	for _, size := range sizes {
+	seen, random := map[string]bool{}, rand.New(rand.NewPCG(*seed, 0))
+	for _, size := range chosen {
 		for _, p := range s.places {
-			t.Run(fmt.Sprintf("%d elements of %d bytes/%s", size.Elements, size.Bytes, p.name), func(t *testing.T) {
+			t.Run(fmt.Sprintf("%d elements of %d bytes/%s", size.elements, size.bytes, p.name), func(t *testing.T) {
 				c := sizedComparison{t: t, place: p, node: dialNode(t, p.addr), references: s.references, filled: map[*Redis]*breadth.Command{}}
 				for _, r := range append(slices.Clone(s.references), c.node) {
 					do(t, r, "FLUSHALL")
 					do(t, r, "CONFIG", "SET", "maxmemory-policy", "noeviction")
 					do(t, r, "SET", p.keys[3], "other")
 				}
-				for o := range breadth.Operations(size, [3]string(p.keys)) {
-					if id := p.name + o.Template; !seen[id] {
+				for o := range breadth.Operations(breadth.Size{Elements: size.elements, Bytes: size.bytes}, [3]string(p.keys)) {
+					if id := p.name + o.Template; !seen[id] && (*moreSizes == "all" || random.IntN(size.oneIn) == 0) {
 						seen[id] = true
 						c.compare(o)
 					}
@@ -86,12 +90,13 @@ type sizedServers struct {
 func startSized(t *testing.T) (s sizedServers) {
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
+	patient := []string{"--request-timeout", "1m"} // for tens of megabytes on a busy machine
 	s.references = []*Redis{newTestRedis8(t), newTestValkey(t)}
 	for _, r := range s.references {
 		must(t, r, "CONFIG SET proto-max-bulk-len 32mb")
 	}
-	s.references = append(s.references, dialNode(t, startCluster(ctx, t, cluster.Config{Nodes: 1}).Nodes[0].Addr))
-	c := startCluster(ctx, t, cluster.Config{Nodes: 3, Tablets: 8})
+	s.references = append(s.references, dialNode(t, startCluster(ctx, t, cluster.Config{Nodes: 1, Flags: patient}).Nodes[0].Addr))
+	c := startCluster(ctx, t, cluster.Config{Nodes: 3, Tablets: 8, Flags: patient})
 	if _, err := c.WaitHealthy(ctx, c.Nodes[0], func(s admin.Status) bool { return s.Tablets.Moving == 0 }); err != nil {
 		t.Fatal(err)
 	}
