@@ -34,9 +34,8 @@ func bySeniority(a, b *wait) int {
 
 // queue holds the waits for one key.
 type queue struct {
-	key    waitKey
-	lines  []*line
-	locked bool // the queue is in Waits.locked
+	key   waitKey
+	lines []*line
 }
 
 // line holds the waits that ask the same of one key, whatever their other keys. So one evaluation answers for all of them.

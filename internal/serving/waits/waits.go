@@ -55,7 +55,6 @@ type Waits struct {
 	changed []Change        // since the last turn
 	tried   []conditionName // of clients that have tried to take an element since the last turn
 	added   []addition      // since the last turn
-	locked  []*queue        // whose key a transaction held when it had to be evaluated; the next turn tries again
 }
 
 // New returns a Waits without conditions.
@@ -150,11 +149,7 @@ func reply(to tablet.Waiter, ready bool, o request.Outcome) {
 // Tick ends the conditions that have waited long enough, and the promises of clients that have not tried to take an element.
 func (w *Waits) Tick() {
 	for len(w.ends) > 0 && w.ends[0].until <= w.node.Now {
-		q, o := w.ends[0], request.Done
-		if slices.ContainsFunc(q.places, func(p place) bool { return p.line.queue.locked }) { // the key may have data
-			o = request.Locked
-		}
-		w.answer(q, false, o)
+		w.answer(w.ends[0], false, request.Done)
 	}
 	w.wakeAll(w.expirePromises())
 }

@@ -35,20 +35,16 @@ func (w *Waits) Changed(list []Change) { w.changed = append(w.changed, list...) 
 // Wake ends the promises of clients that have tried to take an element in this turn, and tells others of its changes, which
 // are now visible.
 func (w *Waits) Wake() {
-	tried, changed, added, locked := w.tried, w.changed, w.added, w.locked
-	w.tried, w.changed, w.added, w.locked = nil, nil, nil, nil
+	tried, changed, added := w.tried, w.changed, w.added
+	w.tried, w.changed, w.added = nil, nil, nil
 	w.tellAdded(added, changed)
-	var earlier []Change
-	for _, waiting := range locked {
-		waiting.locked = false
-		earlier = append(earlier, Change{waitKey: waiting.key})
-	}
+	var freed []Change
 	for _, name := range tried {
 		if k, ok := w.endPromise(name); ok {
-			earlier = append(earlier, Change{waitKey: k})
+			freed = append(freed, Change{waitKey: k})
 		}
 	}
-	w.wakeAll(append(earlier, changed...))
+	w.wakeAll(append(freed, changed...))
 }
 
 // wakeAll looks once at each of the keys and databases.
@@ -129,10 +125,6 @@ func (w *Waits) evaluate(l *line) (ready int) {
 	}
 	ready, o := w.check(l.name.tablet, l.places[0].part())
 	switch {
-	case o == request.Locked: // all clients would ask again, for each job that is taken across tablets
-		if !l.queue.locked {
-			l.queue.locked, w.locked = true, append(w.locked, l.queue)
-		}
 	case o != request.Done:
 		for len(l.places) > 0 {
 			w.answer(l.places[0].wait, false, o)
