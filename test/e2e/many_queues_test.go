@@ -14,8 +14,8 @@ import (
 // The work is counted in allocations, which do not depend on the load of the machine.
 func TestWorkersOnManyQueues(t *testing.T) {
 	t.Parallel()
-	const jobs, allocations = 100, 15_000 // for a job and a tablet
-	sidekiq := []string{"sidekiq", "-r", "./programs/weighted_sidekiq.rb", "-c", "100"}
+	const jobs, allocations = 100, 12_000 // for a job and a tablet
+	sidekiq := []string{"sidekiq", "-r", "./programs/weighted_sidekiq.rb", "-c", "200"}
 	for i := range 20 {
 		sidekiq = append(sidekiq, "-q", fmt.Sprintf("queue%d,%d", i, 1+i%3))
 	}
