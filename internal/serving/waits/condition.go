@@ -15,7 +15,7 @@ type waitKey struct {
 	key      string
 }
 
-// conditionName is the same for equal conditions, whatever their timeouts.
+// conditionName identifies a condition. Two conditions that differ only in their timeouts have the same name.
 type conditionName struct {
 	tablet   uint32
 	database uint8

@@ -80,7 +80,7 @@ func (w *Waits) recheck(fn func(q *wait) bool) {
 	}
 }
 
-// offer is a line whose key has elements.
+// offer is a line whose clients could take elements now. ready is the result of its evaluation.
 type offer struct {
 	line  *line
 	ready int
