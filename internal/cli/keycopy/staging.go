@@ -74,9 +74,14 @@ func (w *Writer) giveUp() {
 	}
 }
 
-// awaits reports whether a key must not be written before the next Flush, which would undo that. Long names may share a staging name.
+// awaits reports whether a key must wait for the next Flush, because that renames a value with one of its two names. The source may have
+// a staging name among its keys.
 func (w *Writer) awaits(key string) bool {
-	return slices.ContainsFunc(w.ended, func(s *staging) bool { return s.key == key || len(key) > shortName })
+	if len(w.ended) == 0 {
+		return false
+	}
+	names := []string{key, parts.StagingName(key)}
+	return slices.ContainsFunc(w.ended, func(s *staging) bool { return slices.Contains(names, s.key) || slices.Contains(names, s.name) })
 }
 
 // replace renames the values that have ended, and deletes those that are not whole.

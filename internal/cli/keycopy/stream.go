@@ -41,7 +41,7 @@ type streamReader struct {
 	yield func(*Key) error
 }
 
-// largeStream is a stream whose state has been read.
+// largeStream holds the state of a stream, and reads its entries.
 type largeStream struct {
 	streamReader
 	now   func() int64

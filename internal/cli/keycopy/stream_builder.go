@@ -97,7 +97,7 @@ func (b *StreamBuilder) reach(id rdb.StreamID) {
 	b.top = id
 }
 
-// fill handles the next referenced ID, whose entry is gone.
+// fill adds a placeholder for the next referenced ID, or notes that the target lacks that entry.
 func (b *StreamBuilder) fill() {
 	id := b.Referenced[0]
 	if b.inPlace {

@@ -103,3 +103,21 @@ func TestAListIsNotCutForAChange(t *testing.T) {
 		t.Errorf("%v; the element is %v", err, got)
 	}
 }
+
+// The source may be importing a key itself, and so have its staging name. The parts there must not take the place of the key.
+func TestAStagingNameAmongTheKeys(t *testing.T) {
+	ctx, to := t.Context(), newServer(t)
+	staging := parts.StagingName("k")
+	for _, names := range [][]string{{"k", staging}, {staging, "k"}} {
+		w := keycopy.Writer{Ask: to.server.Ask}
+		for _, name := range names {
+			if err := w.Write(ctx, &keycopy.Key{Name: name, Type: keycopy.List, Elements: []string{name}, Partial: name == "k" || name == names[0]}); err != nil {
+				t.Fatal(err)
+			}
+			w.End()
+		}
+		if err := w.Flush(ctx); err != nil || fmt.Sprint(to.must("LRANGE", "k", 0, -1)) != "[k]" {
+			t.Errorf("after %q, the key has %v: %v", names, to.must("LRANGE", "k", 0, -1), err)
+		}
+	}
+}

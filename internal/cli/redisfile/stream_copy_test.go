@@ -18,8 +18,8 @@ import (
 	"github.com/quorddb/quord/internal/redis/rdb"
 )
 
-// streamLines describes the stream s, but for the idle times of its consumers and the statistics of its producers. plain leaves out what
-// an exported RDB file lacks.
+// streamLines describes the stream s, but for the idle times of its consumers and the statistics of its producers. With plain, it is
+// described as an exported RDB file holds it.
 func (s server) streamLines(plain bool) (lines []string) {
 	v, err := rdb.Parse([]byte(s.must("DUMP", "s").(string)), 1<<30)
 	if err != nil {
