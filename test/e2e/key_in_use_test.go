@@ -69,7 +69,7 @@ func useKeys(ctx context.Context, t *testing.T, db *redis.Client, verb string) (
 		return !slices.ContainsFunc(usedKeys, func(k usedKey) bool {
 			n, err := k.run(ctx, db, k.use)
 			wrong := err != nil || n < k.whole && (n > 1 || !mayBeNew)
-			if wrong {
+			if wrong && ctx.Err() == nil {
 				t.Errorf("%s: a program finds %s with the length %d of %d: %v", verb, k.name, n, k.whole, err)
 			}
 			return wrong
@@ -159,7 +159,7 @@ func TestAKeyStaysIfItsCopyFails(t *testing.T) {
 	fails("1 key cannot be copied", "import", file)
 }
 
-// A large key that has expired since its backup deletes the present one, as a small key does. So does a hash whose fields have all expired.
+// A large key that has expired since its backup deletes the present one, as a small key does. A hash expires with its last field.
 func TestAnExpiredKeyIsNotBroughtBack(t *testing.T) {
 	t.Parallel()
 	s, ctx := newSite(t), within(t, 3*time.Minute, "the restore")

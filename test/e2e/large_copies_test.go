@@ -19,7 +19,7 @@ import (
 const readBytes, readElements = 4 << 20, 1000
 
 // copiedData has collections of several parts, and a string that is not read together with others.
-var copiedData = largeData{prefix: "large:", elements: 2 * partElements, members: 3 * partElements, longest: readBytes + 1, longElement: parts.Size + 1}
+var copiedData = largeData{prefix: "large:", elements: partElements + 2*readElements, members: 2 * partElements, longest: readBytes + 1, longElement: parts.Size + 1}
 
 // queue is a stream with consumers, which is too large for a payload. Its oldest jobs are trimmed while they are pending.
 type queue struct {
@@ -44,7 +44,11 @@ func (q queue) work(ctx context.Context, t *testing.T, db *redis.Client, round i
 		if q.produced && i%20 == 0 {
 			add = append(add, "IDMP", fmt.Sprint("producer", i%7), fmt.Sprint(round, "-", i))
 		}
-		all = append(all, append(add, "*", "job", randomBytes(uint64(i), 2*q.bytes/jobs/(1+9*round))))
+		size := 10
+		if round == 0 && i > readElements { // the earlier ones are trimmed
+			size = q.bytes / readElements
+		}
+		all = append(all, append(add, "*", "job", randomBytes(uint64(i), size)))
 	}
 	send(ctx, t, db, all)
 	var delivered []redis.XMessage
