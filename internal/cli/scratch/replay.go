@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/quorddb/quord/internal/base/format"
-	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/parts"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/types/json"
@@ -16,6 +15,9 @@ const (
 	maxQueuedBytes = 1 << 20
 	// replayBytes is bufferBytes for a replay, which changes the same keys again and again.
 	replayBytes = 64 << 20
+	// replayMemory bounds what one write of a replay reads or changes. It exceeds the limits of a cluster, whose history has one RESTORE for a
+	// stream that was stored in many parts. That may have 128 MiB of entries, each of which counts 128 bytes more.
+	replayMemory = 8 << 30
 )
 
 // OpenForReplay is like Open. The server takes more memory, and is faster at writes to many keys.
@@ -62,7 +64,7 @@ func (s *Server) EndReplay() error {
 // replay executes writes in order. An entry ends early after much work, and then the next one takes the rest.
 func (s *Server) replay(commands []request.Command, now int64) error {
 	for len(commands) > 0 {
-		replies, err := s.apply(commands, now, eval.MaxMemory)
+		replies, err := s.apply(commands, now, replayMemory)
 		if err != nil {
 			return s.explain(err)
 		}

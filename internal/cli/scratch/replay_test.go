@@ -2,8 +2,11 @@ package scratch
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"testing"
+
+	"github.com/quorddb/quord/internal/base/short"
 )
 
 // The source had forgotten the first message when its name came again. That must not stop a restore.
@@ -69,5 +72,28 @@ func TestReplayOfCostlyWrites(t *testing.T) {
 		if replies, err := s.Ask(t.Context(), 0, [][]any{{"GET", "order"}}); err != nil || replies[0] != want {
 			t.Errorf("%s: the writes have left %v, %v", name, replies, err)
 		}
+	}
+}
+
+// A cluster stores a restored stream in many parts, but its history has it as one RESTORE. So a replay must take a write that changes more than
+// a cluster permits. A sorted set reaches that limit with the least work.
+func TestReplayOfAWriteBeyondTheLimitsOfACluster(t *testing.T) {
+	short.Skip(t, short.Size)
+	const members = 1_100_000
+	s, err := Open()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	words := bytes.Fields([]byte("ZADD large"))
+	for i := range members {
+		number := fmt.Appendf(nil, "%07d", i)
+		words = append(words, number, number)
+	}
+	if err := errors.Join(s.Replay(0, words), s.EndReplay()); err != nil {
+		t.Fatal(err)
+	}
+	if replies, err := s.Ask(t.Context(), 0, [][]any{{"ZCARD", "large"}}); err != nil || replies[0] != int64(members) {
+		t.Errorf("the set has %v members: %v", replies, err)
 	}
 }

@@ -101,7 +101,8 @@ type ApplyContext struct {
 	info *command.InfoSettings
 	// Memory is eval.Memory.Limit.
 	Memory int
-	// Accepted is set outside a cluster, for writes that a server has accepted before. They may hold any memory, as in format 3.
+	// Accepted is set outside a cluster, for writes that a server has accepted before. They may hold any memory, as in format 3, and only Memory
+	// bounds their changes.
 	Accepted bool
 	// allowance may be nil. The effect of the entry must not depend on it.
 	allowance *Allowance
