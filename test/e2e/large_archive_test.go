@@ -22,7 +22,7 @@ func restoreLargeData(t *testing.T, data largeData, nodes int) {
 		return site{n, client(t, n), t.TempDir()}
 	}
 	source, follower, standby, restored := start(nodes, 4), start(1, 2), start(1, 1), start(nodes, 4)
-	ctx := within(t, 20*time.Minute, "the copies")
+	ctx := within(t, 10*time.Minute, "the copies")
 	// restore restores a moment, and then makes the steps that the source has made since.
 	restore := func(flags ...string) {
 		t.Helper()

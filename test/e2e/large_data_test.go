@@ -66,7 +66,7 @@ func largeElement(i int) string {
 
 func oneElement(i int) []any { return []any{largeElement(i)} }
 
-// collections returns the commands for a collection of each type whose names end with a suffix.
+// collections returns the commands that create one collection of each type. The name of each key ends with a suffix.
 func (d largeData) collections(suffix string, n int, element func(i int) string) [][]any {
 	alone := func(i int) []any { return []any{element(i)} }
 	all := slices.Concat(

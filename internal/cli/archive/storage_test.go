@@ -363,7 +363,7 @@ func FuzzIndex(f *testing.F) {
 	})
 }
 
-// A gateway before the storage answers the first request for each file with 404. Nobody may conclude that the archive has a gap.
+// A gateway before the storage answers the first request for each file with 404. Readers and the follower must not take that for a gap.
 func TestA404OfAGatewayCostsNoMoment(t *testing.T) {
 	a := newAged(t)
 	early := a.pass(3)

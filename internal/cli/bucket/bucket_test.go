@@ -94,7 +94,7 @@ func TestDir(t *testing.T) {
 	}
 }
 
-// --keep deletes a backup whose manifest is absent. A file that its folder lists is not, even if it cannot be opened.
+// A listed file that cannot be opened must not count as absent, because --keep deletes a backup without a manifest.
 func TestAListedFileIsNotAbsent(t *testing.T) {
 	d := Dir(t.TempDir())
 	must(t, os.Symlink("unmounted", d.Path("file")))

@@ -30,7 +30,7 @@ type s3 struct {
 const (
 	// s3Timeout bounds the transfer of one file, with all retries.
 	s3Timeout = 10 * time.Minute
-	// maxTries bounds how often a request is made whose reply is cut off or wrong. The pause between two begins with firstPause, and doubles.
+	// maxTries bounds the tries of a request whose reply is cut off or a wrong 404. The pause between two tries begins with firstPause, and doubles.
 	maxTries   = 10
 	firstPause = 50 * time.Millisecond
 )

@@ -216,7 +216,7 @@ func (s *Server) write(c request.Command, now int64) ([][]byte, error) {
 	return s.apply([]request.Command{c}, now, 0)
 }
 
-// apply executes writes as one entry, and returns the replies of those that it has executed. memory is that of a command in bytes, or 0 for the default.
+// apply executes writes as one entry, which may end before the last write. memory is that of a command in bytes, or 0 for the default.
 func (s *Server) apply(commands []request.Command, now int64, memory uint64) ([][]byte, error) {
 	s.index++
 	s.state.Time = now
