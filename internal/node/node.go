@@ -16,6 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/loop"
 	"github.com/quorddb/quord/internal/cluster/links"
@@ -432,7 +433,7 @@ func (n *Node) serve(ctx context.Context, l listeners) error {
 	n.worker.do(n.ctx, func(c *core.Core) {
 		n.worker.configure = func(r *registry.Registry) {
 			n.auditMembers(n.worker.configured, r)
-			s.AdoptUsers(r.Users())
+			s.AdoptUsers(r.Users(), format.Number(r.Settings().Format))
 			s.Configure(r.Parameters())
 			if self, listed := r.Member(n.self); listed {
 				s.SetMember(self.Admitted, len(r.Members()))

@@ -150,7 +150,7 @@ func TestAStandbyAboveItsLimits(t *testing.T) {
 	}
 	source.archive(ctx, t)
 	spare.do(ctx, t, "CONFIG SET maxmemory 10000 maxmemory-policy allkeys-lru", "ACL SETUSER follower on >secret ~* &* +@all -info",
-		"ACL SETUSER blind on >secret ~* &* +@all -config")
+		"ACL SETUSER blind on >secret ~* &* +@all -config +quord.attempt +quord.standby +quord.backup +quord.keyspace +quord.users +quord.clients")
 	const evicts = "so it would evict copied keys after the promotion: raise that limit"
 	f := spare.startFollower(ctx, t, source, "--user", "blind", "--password", "secret")
 	expect(ctx, t, spare.Node, 0, "the follower cannot read the limits", "status")

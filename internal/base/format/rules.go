@@ -3,6 +3,11 @@ package format
 // The table of rules has one row for each difference between two formats. Code that a row guards keeps the behaviour of the
 // older formats exactly, with its faults. The sentences are the list in doc/formats.md.
 
+// The rules of format 8.
+var (
+	ConfinedUsers = define(eight, "A user who is denied an administrative command of Redis also loses those of Quord, unless its rules name them. QUORD.BACKUP needs the right to read all keys.")
+)
+
 // The rules of format 7.
 var (
 	PostponedExpiries    = define(seven, "A write that postpones an expiry leaves the index of expiries alone, so sessions are renewed with less work.")

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/loop"
+	"github.com/quorddb/quord/internal/redis/acl"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"go.uber.org/goleak"
 )
@@ -78,7 +79,7 @@ func serve(t testing.TB, cfg Config, node *fakeNode, l net.Listener, connect fun
 	if err != nil {
 		t.Fatal(err)
 	}
-	node.configure, node.users.adopt = s.Configure, s.AdoptUsers
+	node.configure, node.users.adopt = s.Configure, func(u acl.Users) { s.AdoptUsers(u, node.Format()) }
 	served := make(chan error, 1)
 	go func() { served <- s.Serve(l) }()
 	t.Cleanup(func() {

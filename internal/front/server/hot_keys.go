@@ -95,6 +95,7 @@ func (s *Server) explainClients(status *admin.Status) *activity {
 	if s.repeatsEvents() {
 		status.Warnings = append(slices.Clip(status.Warnings), repeatedEventsWarning)
 	}
+	status.Warnings = append(slices.Clip(status.Warnings), s.users.Warnings()...)
 	all := s.ownActivity()
 	all.add(s.othersHotKeys.ask(s.backend))
 	all.latency.Explain(status, s.params.Load().objective)

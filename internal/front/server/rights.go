@@ -108,7 +108,7 @@ func (r *rights) check(e *entry, args [][]byte) (problem string) {
 		return ""
 	}
 	r.c.last.Store(e)
-	return r.refuse(e, refusal, r.context())
+	return r.refuse(e, refusal, r.context()) + r.account.Load().Remedy(r.database(), args)
 }
 
 // database returns the database of the next command. Within a transaction, the queued SELECTs count.

@@ -3,16 +3,17 @@ package server
 import (
 	"context"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/redis/acl"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
-// AdoptUsers adopts the users in the registry. It closes the connections of deleted users, and those that have lost the right to a
+// AdoptUsers adopts the users in a registry of format f. It closes the connections of deleted users, and those that have lost the right to a
 // channel or to a feed. It does not wait for anything, and any goroutine may call it.
-func (s *Server) AdoptUsers(stored acl.Users) {
-	changed := s.users.Adopt(stored)
+func (s *Server) AdoptUsers(stored acl.Users, f format.Number) {
+	changed := s.users.Adopt(stored, f)
 	if len(changed) == 0 {
 		return
 	}

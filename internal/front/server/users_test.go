@@ -162,7 +162,7 @@ func TestConnectionsEndWithTheirUserOrChannel(t *testing.T) {
 	before := s.as("u")
 	again := s.node.users.stored.Of("u") // the node sees the deletion and a new user of this name in one step
 	again.Created, again.Revision = 100, 100
-	s.AdoptUsers(acl.Users{Revision: 100, List: []acl.Stored{again}})
+	s.AdoptUsers(acl.Users{Revision: 100, List: []acl.Stored{again}}, format.Newest)
 	before.closed()
 }
 
@@ -174,14 +174,14 @@ func TestTheDefaultUserHasOnePasswordForAllNodes(t *testing.T) {
 	admin.want(`"OK"`, "AUTH", "own")
 	admin.want(`""`, "QUORD.USERS", "DUMP")
 	admin.set("default", "-flushall")
-	other.AdoptUsers(s.node.users.stored)
+	other.AdoptUsers(s.node.users.stored, format.Newest)
 	other.dial().wantPrefix("(error) NOAUTH", "PING")
 	if !logsIn(other, "of the other") {
 		t.Error("a rule about commands has changed the password of another node")
 	}
 	admin.wantPrefix("(error) ERR this node was started with --password", "ACL", "SETUSER", "default", "nopass")
 	admin.set("default", ">second")
-	other.AdoptUsers(s.node.users.stored)
+	other.AdoptUsers(s.node.users.stored, format.Newest)
 	if !logsIn(other, "own") || !logsIn(other, "second") || logsIn(other, "of the other") {
 		t.Error("SETUSER has not added its password to the present one, for all nodes")
 	}

@@ -91,8 +91,11 @@ func (d *Directory) confined(u *acl.User) (*acl.User, error) {
 	return command.ConfineAsInRedis(u)
 }
 
-// checkFormat returns an error if a node of the cluster's format could not parse the user.
+// checkFormat returns an error if a node of the cluster's format could not parse or confine the user.
 func (d *Directory) checkFormat(u *acl.User) error {
+	if _, err := command.Confine(u); err != nil && d.cfg.Store.Format().Has(format.ConfinedUsers) {
+		return fmt.Errorf("with the denials of Quord's administrative commands: %w", err)
+	}
 	if !u.RestrictsDatabases() {
 		return nil
 	}

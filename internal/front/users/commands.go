@@ -77,7 +77,7 @@ func (c call) getUser(out []byte) ([]byte, error) {
 	if a == nil {
 		return resp.AppendNull(out), nil
 	}
-	u := c.withOwnPassword(a.Name, a.Now().User)
+	u := c.withOwnPassword(a.Name, a.Now().Written)
 	out = appendTexts(resp.AppendBulk(resp.AppendMap(out, 3+fieldsOf(&u.Selectors[0])), "flags"), resp.AppendSet, u.Flags())
 	out = appendTexts(resp.AppendBulk(out, "passwords"), resp.AppendArray, u.Passwords)
 	out = appendSelector(out, &u.Selectors[0])
@@ -117,7 +117,7 @@ func (c call) list(out []byte) ([]byte, error) {
 	accounts := c.state.Load().accounts
 	out = resp.AppendArray(out, len(accounts))
 	for _, name := range slices.Sorted(maps.Keys(accounts)) {
-		out = resp.AppendBulk(out, acl.Named{Name: name, User: c.withOwnPassword(name, accounts[name].Now().User)}.Line())
+		out = resp.AppendBulk(out, acl.Named{Name: name, User: c.withOwnPassword(name, accounts[name].Now().Written)}.Line())
 	}
 	return out, nil
 }

@@ -52,6 +52,7 @@ type state struct {
 	stored      acl.Users
 	requirePass string // the slow hash in the parameter
 	accounts    map[string]*Account
+	confines    bool // the format has format.ConfinedUsers
 }
 
 // Account is a user through all its changes.
@@ -69,6 +70,8 @@ type Version struct {
 	Caller []byte
 	// Deleted is set for the last version of a deleted user, which has no rights.
 	Deleted bool
+	// Written is the user as its rules say. It differs from User only under format.ConfinedUsers.
+	Written *acl.User
 
 	revision  uint64
 	passwords *auth.Passwords
@@ -78,8 +81,11 @@ type Version struct {
 func (a *Account) Now() *Version { return a.version.Load() }
 
 // set makes a user the present version. Unchanged passwords stay remembered.
-func (a *Account) set(u *acl.User, revision uint64) {
-	v := &Version{User: u, Caller: command.Caller(a.Name, &u.Rights), revision: revision, passwords: auth.NewPasswords(u.Passwords)}
+func (a *Account) set(u *acl.User, revision uint64) { a.setConfined(u, u, revision) }
+
+// setConfined is like set for a user u that has fewer rights than the written one.
+func (a *Account) setConfined(written, u *acl.User, revision uint64) {
+	v := &Version{User: u, Written: written, Caller: command.Caller(a.Name, &u.Rights), revision: revision, passwords: auth.NewPasswords(u.Passwords)}
 	if before := a.Now(); before != nil && slices.Equal(before.Passwords, u.Passwords) {
 		v.passwords = before.passwords
 	}
@@ -128,24 +134,25 @@ func (d *Directory) SetRequirePass(hash string) {
 	d.state.Store(&s)
 }
 
-// Adopt adopts the users of the registry. It returns the accounts that it has changed or deleted.
-func (d *Directory) Adopt(stored acl.Users) (changed map[*Account]bool) {
+// Adopt adopts the users of the registry, which has the format f. It returns the accounts that it has changed or deleted.
+func (d *Directory) Adopt(stored acl.Users, f format.Number) (changed map[*Account]bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	before := d.state.Load()
-	if stored.Revision == before.stored.Revision {
+	confines := f.Has(format.ConfinedUsers)
+	if stored.Revision == before.stored.Revision && confines == before.confines {
 		return nil
 	}
-	next := &state{stored: stored, requirePass: before.requirePass, accounts: map[string]*Account{acl.Default: before.accounts[acl.Default]}}
+	next := &state{stored: stored, requirePass: before.requirePass, confines: confines, accounts: map[string]*Account{acl.Default: before.accounts[acl.Default]}}
 	changed = map[*Account]bool{}
 	for _, s := range stored.List {
 		a := before.accounts[string(s.Name)]
 		switch {
 		case a == nil || a.created != s.Created && a.Name != acl.Default:
 			a = &Account{Name: string(s.Name), created: s.Created}
-			a.set(d.parse(s), s.Revision)
-		case a.Now().revision != s.Revision:
-			a.set(d.parse(s), s.Revision)
+			d.adopt(a, s, confines)
+		case a.Now().revision != s.Revision || confines != before.confines && !a.Now().All():
+			d.adopt(a, s, confines)
 			changed[a] = true
 		}
 		next.accounts[a.Name] = a
@@ -153,7 +160,7 @@ func (d *Directory) Adopt(stored acl.Users) (changed map[*Account]bool) {
 	for name, a := range before.accounts {
 		if next.accounts[name] != a {
 			none := command.RuleTable().NewUser()
-			a.version.Store(&Version{User: none, Caller: command.Caller(name, &none.Rights), Deleted: true, passwords: auth.NewPasswords(nil)})
+			a.version.Store(&Version{User: none, Written: none, Caller: command.Caller(name, &none.Rights), Deleted: true, passwords: auth.NewPasswords(nil)})
 			changed[a] = true
 		}
 	}

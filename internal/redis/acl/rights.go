@@ -84,9 +84,7 @@ func (r *Rights) AllowsChannel(name []byte, isPattern bool) bool {
 
 // ReadsAllKeys reports whether a client may learn of every key, whatever commands the rights allow.
 func (r *Rights) ReadsAllKeys() bool {
-	return slices.ContainsFunc(r.Selectors, func(s Selector) bool {
-		return !s.databases.restricted && (s.allKeys || s.table.grants(s.keys, nil, ReadAll))
-	})
+	return slices.ContainsFunc(r.Selectors, func(s Selector) bool { return s.ReadsAllKeys() })
 }
 
 // String returns the rules that make the rights.

@@ -190,6 +190,17 @@ func (s *Selector) allowsChannel(name []byte, isPattern bool) bool {
 	return s.table.grants(s.channels, name, 0)
 }
 
+// ReadsAllKeys reports whether the selector lets its commands read every key of every database.
+func (s *Selector) ReadsAllKeys() bool {
+	return !s.databases.restricted && (s.allKeys || s.table.grants(s.keys, nil, ReadAll))
+}
+
+// AllowsSome reports whether the selector allows a command of the table, at least with some first argument.
+func (s *Selector) AllowsSome(command string) bool {
+	n, known := s.table.numbers[command]
+	return known && (s.commands.has(n) || len(s.firstArgs[n]) > 0)
+}
+
 // Allows reports whether the selector allows a command of the table, whatever its first argument is.
 func (s *Selector) Allows(command string) bool {
 	n, known := s.table.numbers[command]

@@ -12,21 +12,66 @@ import (
 var absentAdmin = strings.Fields(`failover psync replicaof slaveof debug pfdebug pfselftest shutdown sentinel commandlog
 	module cluster hotkeys backup`)
 
-// ConfineAsInRedis returns a user whose rules were written for Redis. A selector that denies an administrative command of Redis then also
-// denies those of Quord, except the ones that it allows by name. Otherwise a user with +@all -acl could widen its rights with QUORD.USERS.
-func ConfineAsInRedis(u *acl.User) (*acl.User, error) {
-	var ofRedis, own []string
+// adminCommands returns the names of the commands and subcommands in the category @admin.
+func adminCommands() (ofRedis, own []string) {
 	for _, container := range public {
 		for _, s := range append([]*eval.Spec{container}, container.Subcommands...) {
-			switch name := s.FullName(); {
+			switch {
 			case s.ACL()&eval.AdminCategory == 0:
-			case strings.HasPrefix(name, "quord."):
-				own = append(own, name)
+			case strings.HasPrefix(container.Name, "quord."):
+				own = append(own, s.FullName())
 			default:
-				ofRedis = append(ofRedis, name)
+				ofRedis = append(ofRedis, s.FullName())
 			}
 		}
 	}
+	return ofRedis, own
+}
+
+const backupCommand = "quord.backup"
+
+// Confine returns the rights that a user has under format.ConfinedUsers. They are those of ConfineAsInRedis, without QUORD.BACKUP in the
+// selectors that cannot read all keys.
+func Confine(u *acl.User) (*acl.User, error) {
+	u, err := ConfineAsInRedis(u)
+	if err != nil {
+		return nil, err
+	}
+	return u.WithInSelectors(func(s *acl.Selector) []string {
+		if s.ReadsAllKeys() || !s.AllowsSome(backupCommand) {
+			return nil
+		}
+		return []string{"-" + backupCommand}
+	})
+}
+
+// RulesToKeep returns the rules of ACL SETUSER that give a user the commands back that it lacks as confined, the result of Confine.
+func RulesToKeep(u, confined *acl.User) (rules []string) {
+	_, own := adminCommands()
+	for i, s := range u.Selectors {
+		var names []string
+		for _, name := range own {
+			switch {
+			case slices.ContainsFunc(confined.Selectors, func(c acl.Selector) bool { return c.Allows(name) }):
+			case name == backupCommand && !s.ReadsAllKeys() && s.AllowsSome(name):
+				rules = append(rules, "(%R~* +"+name+")") // in a selector of its own, the pattern opens no key to other commands
+			case s.Allows(name):
+				names = append(names, "+"+name)
+			}
+		}
+		if i > 0 && len(names) > 0 { // no rule changes an existing selector
+			scope := strings.Fields(s.Keys() + " " + s.Channels() + " " + s.Databases())
+			names = []string{"(" + strings.Join(append(scope, names...), " ") + ")"}
+		}
+		rules = append(rules, names...)
+	}
+	return rules
+}
+
+// ConfineAsInRedis returns a user whose rules were written for Redis. A selector that denies an administrative command of Redis then also
+// denies those of Quord, except the ones that it allows by name. Otherwise a user with +@all -acl could widen its rights with QUORD.USERS.
+func ConfineAsInRedis(u *acl.User) (*acl.User, error) {
+	ofRedis, own := adminCommands()
 	return u.WithInSelectors(func(s *acl.Selector) (added []string) {
 		rules := strings.Fields(s.Commands())
 		if !slices.ContainsFunc(rules, deniesAbsentAdmin) && !slices.ContainsFunc(ofRedis, func(name string) bool { return !s.Allows(name) }) {
