@@ -140,6 +140,21 @@ func raisedFormat(ctx context.Context, c *client.Client, wanted int) string {
 	return fmt.Sprintf("the format would rise from %d to %d, with %s", r.Upgrade.Format, wanted, versions(r.Upgrade.Nodes))
 }
 
+// overdueRaise describes the raise that follows at once if the members have already known a newer format for the wanted time. 0 means never.
+func overdueRaise(ctx context.Context, c *client.Client, wanted time.Duration) string {
+	var r admin.Ring
+	if wanted == 0 {
+		return ""
+	}
+	switch err := c.Ask(ctx, &r, "QUORD.RING"); {
+	case err != nil:
+		return unknownCost("the present format", err)
+	case r.Upgrade.Raise == nil || r.Upgrade.Raise.KnownMillis < wanted.Milliseconds():
+		return ""
+	}
+	return fmt.Sprintf("that time has passed, so the format would rise from %d to %d", r.Upgrade.Format, r.Upgrade.NewestFormat)
+}
+
 // keptHistory names the changes that a shorter history would delete.
 func keptHistory(ctx context.Context, c *client.Client, wanted time.Duration) string {
 	var s admin.Status

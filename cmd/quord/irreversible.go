@@ -22,7 +22,7 @@ var (
 	removeStep  = newStep("remove", "always", removedNode)
 	replaceStep = newStep("replace", "always", removedNode)
 	splitStep   = newStep("split", "always", "tablets are never merged. Each one makes writes a little slower, and transactions across tablets cost several times as much")
-	formatStep  = newStep("set", "`format`, above the present one", "the nodes cannot return to an older version")
+	formatStep  = newStep("set", "`format`, above the present one, or a `raise-after` that has already passed", "the nodes cannot return to an older version")
 	historyStep = newStep("set", "`history`, off or shorter than now", "kept changes are deleted, so readers of the feed and archives may get a gap")
 	timeStep    = newStep("set", "`time now`", "keys that have expired by the new time are deleted")
 	evictStep   = newStep("keyspace set", "with a limit that evicts, unless the keys are known to fit", "keys are deleted until the keyspace fits")

@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/cluster/upgrade"
 	"github.com/quorddb/quord/internal/front/operator"
 	"github.com/quorddb/quord/internal/node/config"
 )
@@ -33,6 +34,10 @@ var settable = []struct {
 	{
 		name: "format", value: "N", does: "format of the data, after all nodes have a version that knows it; there is no way back",
 		check: checkFormat,
+	},
+	{
+		name: "raise-after", value: "DURATION|never", does: "time after which the format rises by itself, once all nodes know a newer one",
+		check: func(value string) error { _, err := upgrade.ParseAfter(value); return err },
 	},
 	{
 		name: "multi-key", value: "atomic|split", does: "whether MSET, MGET, DEL and the like are atomic over all tablets, or in each one",
@@ -170,6 +175,9 @@ func (a *app) confirmSetting(ctx context.Context, c *client.Client, name, value 
 	case "format":
 		wanted, _ := strconv.Atoi(value)
 		return a.confirmFound(ctx, formatStep, dryRun, func() string { return raisedFormat(ctx, c, wanted) })
+	case "raise-after":
+		wanted, _ := upgrade.ParseAfter(value)
+		return a.confirmFound(ctx, formatStep, dryRun, func() string { return overdueRaise(ctx, c, wanted) })
 	case "history":
 		wanted, _ := operator.ParseHistory(value)
 		return a.confirmFound(ctx, historyStep, dryRun, func() string { return keptHistory(ctx, c, wanted) })

@@ -21,6 +21,7 @@ import (
 	"github.com/quorddb/quord/internal/serving/outage"
 	"github.com/quorddb/quord/internal/serving/participant"
 	"github.com/quorddb/quord/internal/serving/quorum"
+	"github.com/quorddb/quord/internal/serving/raise"
 	"github.com/quorddb/quord/internal/serving/readiness"
 	"github.com/quorddb/quord/internal/serving/scrub"
 	"github.com/quorddb/quord/internal/serving/spread"
@@ -60,7 +61,7 @@ func (c *Core) startServices() (err error) {
 	c.lags = lag.New(node, c.transfers.receivers)
 	c.spread = spread.New(node, spreadHost{c}, cfg.RequestTimeout)
 	c.services = []serving.Service{&c.quorums, c.hints, &c.waits, c.txn.participant, c.txn.coordinator, c.witness, &c.copies, &c.master, c.backups, c.surveys, c.lags, c.indexes, c.census, &c.fetches, c.spread}
-	c.services = append(c.services, disks.NewRelief(node, c.surveys), &c.leading)
+	c.services = append(c.services, disks.NewRelief(node, c.surveys), &c.leading, raise.New(node, cfg.Joiner().Format))
 	return err
 }
 

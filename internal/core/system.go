@@ -117,7 +117,7 @@ func (s *systemCall) Ended(r *request.Request) {
 		return
 	}
 	leader, _ := s.core.router.Leader(System)
-	s.core.members.FetchChanged(leader)
+	s.core.members.FetchChanged(leader, res.Revision)
 	s.done(res.Err())
 }
 

@@ -31,6 +31,9 @@ func (n *Node) healthMetrics(e httpd.Emitter) {
 	for state, count := range map[string]int{"up": s.Nodes.Up, "suspect": s.Nodes.Suspect, "down": s.Nodes.Down} {
 		e.Gauge("quord_cluster_nodes", "Members of the cluster, by their state at this node.", float64(count), "state", state)
 	}
+	if r := s.Upgrade.Raise; r != nil {
+		e.Gauge("quord_format_raise_seconds", "Time until the format rises by itself, which ends the way back; missing unless a raise is coming. It stays 0 while an old archiver reports.", float64(r.LeftMillis)/1000)
+	}
 	if b := s.Backups.Latest; b != nil {
 		e.Gauge("quord_backup_time_seconds", "Moment of the latest backup, since 1970; missing without a backup.", float64(b.TimeMillis)/1000)
 	}

@@ -56,6 +56,8 @@ type Archive struct {
 	// TimeMillis is the latest moment that it can restore, since 1970. GapMillis is the time of its latest gap. Each is 0 if there is none.
 	TimeMillis int64 `json:"time_ms"`
 	GapMillis  int64 `json:"gap_ms"`
+	// Format is the newest format that the archiver knows. Those before format 8 report none.
+	Format int `json:"format,omitempty"`
 }
 
 // Backup describes a backup, or an attempt to make one.

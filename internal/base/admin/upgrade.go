@@ -10,6 +10,17 @@ type Upgrade struct {
 	// NextStep says what is left of an upgrade; it is empty if nothing is.
 	NextStep string        `json:"next_step"`
 	Nodes    []NodeVersion `json:"nodes"`
+	// Raise is nil unless the format is going to rise by itself, to NewestFormat.
+	Raise *Raise `json:"raise,omitempty"`
+}
+
+// Raise describes a coming raise of the format.
+type Raise struct {
+	// KnownMillis is how long the cluster has run since all members know the format. LeftMillis is the rest of `raise-after`.
+	KnownMillis int64 `json:"known_ms"`
+	LeftMillis  int64 `json:"left_ms"`
+	// Archiver is the address of an archiver that lacks the format, or "". The raise waits while it reports.
+	Archiver string `json:"archiver,omitempty"`
 }
 
 // NodeVersion is the version of a member.

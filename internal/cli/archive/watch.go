@@ -14,6 +14,7 @@ import (
 	"github.com/quorddb/quord/internal/cli/backup"
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/target"
+	"github.com/quorddb/quord/internal/cluster/registry"
 )
 
 const (
@@ -124,6 +125,7 @@ func (w *watch) run(ctx context.Context, c *target.Quord, log io.Writer) {
 }
 
 func tell(ctx context.Context, c *target.Quord, r admin.Archive) error {
+	r.Format = int(registry.Format)
 	b, err := json.Marshal(r)
 	if err == nil {
 		_, err = c.Do(ctx, "QUORD.BACKUP", "ARCHIVED", b)

@@ -19,6 +19,7 @@
 //	gossip            the registry's copies
 //	bootstrap         creating a cluster
 //	join, leave       a node joins the cluster, and leaves it
+//	version           a node returns with a newer version
 //	ring              the tokens on the ring
 //	state             the persisted state
 //	rollback          detects cloned or rolled-back data directories; account holds the arithmetic

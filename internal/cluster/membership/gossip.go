@@ -86,9 +86,10 @@ func (m *Membership) FetchAdmission(leader ident.NodeID) {
 	}
 }
 
-// FetchChanged fetches the registry after the system group has changed it on this node's request. It asks the group's
-// leader, which has the change for certain. If the leader is unreachable, it asks all connected members.
-func (m *Membership) FetchChanged(leader ident.NodeID) {
+// FetchChanged fetches the registry after the system group has changed it to a revision, on this node's request. It asks the
+// group's leader, which has the change for certain. If the leader is unreachable, it asks all connected members.
+func (m *Membership) FetchChanged(leader ident.NodeID, revision uint64) {
+	m.changes.revision = max(m.changes.revision, revision)
 	switch {
 	case leader == m.self: // the leader already has the change
 	case m.Live(leader):

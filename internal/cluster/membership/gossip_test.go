@@ -34,7 +34,7 @@ func TestOneIsAskedForANewRegistry(t *testing.T) {
 		}
 		return asked()
 	}
-	n.FetchChanged(w.nodes[2].id)
+	n.FetchChanged(w.nodes[2].id, 0)
 	if got := asked(); !slices.Equal(got, []ident.NodeID{w.nodes[2].id}) {
 		t.Errorf("after its own change of the registry, the node asked %v and not the leader", got)
 	}

@@ -32,6 +32,8 @@ type changes struct {
 	pending bool                  // a change that concerns this node is under way
 	at      time.Duration         // earliest time of the next one
 	marking map[ident.NodeID]bool // members whose new state is being recorded
+	// revision is that of the registry after the latest change that this process has requested.
+	revision uint64
 }
 
 // propose proposes a change of the registry to the system group.
@@ -136,8 +138,10 @@ func (m *Membership) admit() {
 			m.takePlace(&self)
 			return
 		}
-		update := registry.UpdateOf(j)
-		m.tryChange(registry.Command{Update: &update}, m.handleAdmission)
+		if m.mayAnnounce(&self, j.Format) {
+			update := registry.UpdateOf(j)
+			m.tryChange(registry.Command{Update: &update}, m.handleAdmission)
+		}
 		return
 	}
 	if m.changes.pending || m.now < m.changes.at {

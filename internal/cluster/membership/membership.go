@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"crypto/ed25519"
 	"errors"
 	"fmt"
@@ -28,6 +29,8 @@ type Config struct {
 	Ring      ring.Config
 	// CommandMemory is that of registry.Joiner. The registry learns it once its format has the field.
 	CommandMemory uint32
+	// Knows is the newest format that the node knows. Default: that of this version. Simulations set it for a node of an older version.
+	Knows uint32
 	// Seed initialises the random choices.
 	Seed uint64
 	// Join holds the peer addresses of other nodes to contact.
@@ -51,7 +54,7 @@ type Config struct {
 func (cfg *Config) Joiner() registry.Joiner {
 	return registry.Joiner{
 		ID: ident.NodeOf(cfg.Key), Key: cfg.Key, Addresses: cfg.Addresses, Zone: cfg.Zone, Weight: cfg.Weight,
-		Boot: cfg.Boot, Format: registry.Format,
+		Boot: cfg.Boot, Format: cmp.Or(cfg.Knows, registry.Format),
 	}
 }
 
@@ -74,6 +77,7 @@ type Membership struct {
 	started      time.Duration // when this process learned of its cluster
 	registryLost bool          // the stored registry is damaged; the node waits for one that lists it
 	changes      changes       // of the registry, on behalf of this node
+	announcement announcement
 	leave        leave
 	gossip       gossip
 	distance     distance

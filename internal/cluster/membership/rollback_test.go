@@ -62,7 +62,7 @@ func TestAccountsAreToldEverySecond(t *testing.T) {
 				w.run(tick)
 			}
 			for o := range of.links {
-				of.FetchChanged(o.id) // a frame, like the acknowledgements of replicas
+				of.FetchChanged(o.id, 0) // a frame, like the acknowledgements of replicas
 			}
 			written := of.out.SyncedWrites
 			w.run(1200 * time.Millisecond)

@@ -164,7 +164,7 @@ func (w *world) change(n *node, e Change) {
 	res := next.Apply(e.Command, epoch+w.now.Milliseconds())
 	w.registry = next
 	l.Adopt(next)
-	n.FetchChanged(l.id)
+	n.FetchChanged(l.id, l.Registry().Revision())
 	e.Done(res.Err())
 }
 

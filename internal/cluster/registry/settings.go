@@ -34,8 +34,8 @@ type Settings struct {
 
 	// The following settings need format 2.
 
-	// SplitMultiKey makes MSET, MGET and similar commands atomic only within each tablet, as in format 1. Raising the format sets it
-	// if there are several tablets, so that these commands keep their speed.
+	// SplitMultiKey makes MSET, MGET and similar commands atomic only within each tablet, as in format 1. A raise from format 1 sets it
+	// if there are several tablets, unless the command has this field (upgrade.Raise).
 	SplitMultiKey bool `json:"split_multi_key,omitempty"`
 	// OrderedPipelines makes every write wait for all earlier commands of its pipeline.
 	OrderedPipelines bool `json:"ordered_pipelines,omitempty"`

@@ -1,8 +1,9 @@
-// Package upgrade tells the operator where an upgrade of the cluster stands, and whether its format can be raised. It only
-// explains: the registry decides about a raise, and each tablet follows through its own log (package format).
+// Package upgrade tells the operator where an upgrade of the cluster stands, and whether its format can be raised. It also
+// has the Plan of the automatic raise, which package raise carries out. The registry decides about a raise, and each tablet follows through
+// its own log (package format).
 //
-// An upgrade has three steps. The nodes are restarted with the new version, one at a time. The operator raises the format,
-// which ends the way back. The leaders of the tablets propose the new format.
+// An upgrade has three steps. The nodes are restarted with the new version, one at a time. The format rises, after a wait or
+// by the operator's command, which ends the way back. The leaders of the tablets propose the new format.
 //
 // The package is pure.
 package upgrade
@@ -10,6 +11,7 @@ package upgrade
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/format"
@@ -34,15 +36,49 @@ func Describe(r *registry.Registry, statusOf func(ident.NodeID) wire.NodeStatus)
 			u.TabletsBehind += int(s.Leads - min(s.Leads, s.Raised))
 		}
 	}
+	plan := PlanOf(r)
+	if plan.Coming() {
+		u.Raise = &admin.Raise{KnownMillis: plan.Known.Milliseconds(), LeftMillis: plan.Left().Milliseconds(), Archiver: plan.Archiver.Addr}
+	}
 	switch {
 	case newest > u.NewestFormat:
-		u.NextStep = fmt.Sprintf("restart %s with the new version, then run `quord set format %d`", lacking(&u, newest), newest)
+		u.NextStep = fmt.Sprintf("restart %s with the new version, which knows format %d", lacking(&u, newest), newest)
+		if plan.Coming() {
+			u.NextStep += "; meanwhile " + plan.String()
+		}
+	case plan.Coming():
+		u.NextStep = plan.String()
 	case newest > u.Format:
 		u.NextStep = fmt.Sprintf("run `quord set format %d`; until then, the nodes can return to the old version", newest)
 	case u.TabletsBehind > 0:
 		u.NextStep = fmt.Sprintf("wait for the tablets that still have an older format: %d", u.TabletsBehind)
 	}
 	return u
+}
+
+// String describes a coming raise to the operator.
+func (p Plan) String() string {
+	when := "in " + rounded(p.Left())
+	if p.Held() {
+		when = fmt.Sprintf("once the archiver at %s (`quord backup --follow`) has been restarted with the new version", p.Archiver.Addr)
+		if p.Left() > 0 {
+			when = "in " + rounded(p.Left()) + ", but only " + when
+		}
+	}
+	return fmt.Sprintf("the format rises to %d %s. That ends the way back to the old version. `quord set format %d` raises it now, and "+
+		"`quord set %s %s` prevents it", p.Format, when, p.Format, AfterParameter, Never)
+}
+
+// rounded returns a duration with its two largest units, rounded down.
+func rounded(d time.Duration) string {
+	const day = 24 * time.Hour
+	switch {
+	case d >= day:
+		return fmt.Sprintf("%dd%dh", d/day, d%day/time.Hour)
+	case d >= time.Hour:
+		return fmt.Sprintf("%dh%dm", d/time.Hour, d%time.Hour/time.Minute)
+	}
+	return d.Truncate(time.Second).String()
 }
 
 // Version returns the version of a member with the given status, or "" if it is not known.

@@ -42,8 +42,9 @@ func TestTheNextStep(t *testing.T) {
 		want     string
 	}{
 		{cluster(t, 1, 1, 1), wire.NodeStatus{Leads: 2}, ""},
-		{cluster(t, 1, 2, 1), wire.NodeStatus{Leads: 2}, "restart the node n1:1 with the new version, then run `quord set format 2`"},
-		{cluster(t, 1, 2, 2), wire.NodeStatus{Leads: 2}, "run `quord set format 2`; until then, the nodes can return to the old version"},
+		{cluster(t, 1, 2, 1), wire.NodeStatus{Leads: 2}, "restart the node n1:1 with the new version, which knows format 2"},
+		{cluster(t, 1, 2, 2), wire.NodeStatus{Leads: 2}, "the format rises to 2 in 7d0h. That ends the way back to the old version. " +
+			"`quord set format 2` raises it now, and `quord set raise-after never` prevents it"},
 		{cluster(t, 2, 2, 2), wire.NodeStatus{Leads: 2, Format: 1, Raised: 2}, "wait for the tablets that still have an older format: 4"},
 		{cluster(t, 2, 2, 2), wire.NodeStatus{Leads: 2, Format: 2, Raised: 1}, "wait for the tablets that still have an older format: 2"},
 		{cluster(t, 2, 2, 2), wire.NodeStatus{Leads: 2, Format: 2, Raised: 2}, ""},

@@ -13,6 +13,8 @@ import (
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/cluster/registry"
+	"github.com/quorddb/quord/internal/cluster/upgrade"
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -147,6 +149,9 @@ func (c call) record(field string, value []byte) (err error) {
 		values[admin.RestoreParameter], err = normalized[admin.Restore](value)
 	case "archive":
 		values[admin.ArchiveParameter], err = normalized[admin.Archive](value)
+		if a := admin.BackupsOf(values).Archive; a != nil && max(a.Format, int(c.cfg.Node.Format())) < int(registry.Format) {
+			upgrade.Report(values, upgrade.Archiver{Addr: c.client, Format: a.Format, TimeMillis: a.TimeMillis})
+		}
 	case "standby":
 		values[admin.StandbyParameter], err = normalized[admin.Standby](value)
 	case "discarded":

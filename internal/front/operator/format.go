@@ -35,7 +35,8 @@ func (c call) setFormat(ctx context.Context, value []byte, dryRun bool) (string,
 	case dryRun:
 		return fmt.Sprintf(sentence, "would use", n, ring.Upgrade.Format, "could not run in it any more"), nil
 	}
-	if err := c.cfg.Node.ChangeSettings(ctx, Settings{Format: uint32(n)}); err != nil {
+	change := upgrade.Raise(format.Number(ring.Upgrade.Format), uint32(n))
+	if err := c.cfg.Node.ChangeSettings(ctx, Settings{Format: *change.Format, SplitMultiKey: change.SplitMultiKey}); err != nil {
 		return "", err
 	}
 	return fmt.Sprintf(sentence, "uses", n, ring.Upgrade.Format, "cannot run in it any more"), nil

@@ -43,7 +43,8 @@ func New(cfg Config) *Operator { return &Operator{cfg: cfg} }
 type call struct {
 	*Operator
 	ctx      context.Context
-	database uint8 // that the client has selected
+	client   string // its address
+	database uint8  // that the client has selected
 	recheck  func() (problem string)
 }
 
@@ -72,8 +73,8 @@ func Handles(name string) bool { return commands[name] != nil }
 
 // Handle executes a command for which Handles is true, and appends its reply. A command that waits for data calls recheck, which returns
 // the text of an error if the user has lost the right to the command, or "".
-func (o *Operator) Handle(ctx context.Context, database uint8, recheck func() (problem string), args [][]byte, out []byte) []byte {
-	return commands[strings.ToLower(string(args[0]))](call{o, ctx, database, recheck}, args, out)
+func (o *Operator) Handle(ctx context.Context, client string, database uint8, recheck func() (problem string), args [][]byte, out []byte) []byte {
+	return commands[strings.ToLower(string(args[0]))](call{o, ctx, client, database, recheck}, args, out)
 }
 
 const (

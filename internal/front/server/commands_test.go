@@ -323,7 +323,7 @@ func TestQuordCommands(t *testing.T) {
 	c.wantPrefix("(error) ERR the time of 0 of 16 tablets was set; the first of the others answered: ERR the clocks of a majority",
 		"QUORD.SETTING", "time", "now")
 	c.want(`(error) ERR time cannot be "then": allowed is now`, "QUORD.SETTING", "time", "then")
-	c.want(`(error) ERR there is no setting "tablets": allowed is time replicas replace-after format multi-key pipelines split cluster-events clients together history leader-zones weight`, "QUORD.SETTING", "tablets", "5")
+	c.want(`(error) ERR there is no setting "tablets": allowed is time replicas replace-after format raise-after multi-key pipelines split cluster-events clients together history leader-zones weight`, "QUORD.SETTING", "tablets", "5")
 	c.want(`"a1 0.5 true"`, "QUORD.SETTING", "weight", "a1=0.5", "DRYRUN")
 	c.want(`(error) ERR replicas cannot be "8": allowed is 1 to 7`, "QUORD.SETTING", "replicas", "8")
 	c.want(`(error) ERR replace-after cannot be "5": allowed is a duration from 1s to 720h, such as 5m`, "QUORD.SETTING", "replace-after", "5")

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/cluster/upgrade"
 	"github.com/quorddb/quord/internal/front/auth"
 	"github.com/quorddb/quord/internal/front/operator"
 	"github.com/quorddb/quord/internal/redis/command"
@@ -114,6 +115,12 @@ var runtimeParameters = []parameter{
 	{family.Setting, always(family.Auto), func(_ *parameters, v string) string { // the core obeys it
 		if !strings.EqualFold(v, family.Auto) && !strings.EqualFold(v, family.Manual) {
 			return "argument(s) must be one of the following: " + family.Auto + ", " + family.Manual
+		}
+		return ""
+	}, strings.ToLower},
+	{upgrade.AfterParameter, always(upgrade.DefaultAfter), func(_ *parameters, v string) string { // the core obeys it
+		if _, err := upgrade.ParseAfter(v); err != nil {
+			return "argument must be " + upgrade.AllowedAfter
 		}
 		return ""
 	}, strings.ToLower},

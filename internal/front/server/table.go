@@ -170,7 +170,7 @@ func newTable() (map[*eval.Spec]*entry, *entry, error) {
 func operate(c *session, args [][]byte, out []byte) []byte {
 	recheck := func() string { return c.rights.check(c.srv.table[command.Resolve(args)], args) }
 	resume, before := yieldToCut(c, args), len(out)
-	out = c.srv.operator.Handle(c.fenced(), uint8(c.database.Load()), recheck, args, out)
+	out = c.srv.operator.Handle(c.fenced(), c.addr, uint8(c.database.Load()), recheck, args, out)
 	resume(out[before:])
 	return out
 }
