@@ -8,8 +8,12 @@ import (
 	"time"
 )
 
-// TestLargeDataIsCopied holds at the sizes of fullData, with three nodes.
-func TestFullDataIsCopied(t *testing.T) { copyLargeData(t, fullData, 3) }
+// TestLargeDataIsCopied holds with three nodes, the longest values of fullData, and collections above readBytes.
+func TestFullDataIsCopied(t *testing.T) {
+	data := fullData
+	data.elements, data.members = readBytes/90, readBytes/90 // an element has about 95 bytes
+	copyLargeData(t, data, 3)
+}
 
 // A standby knows the messages of idempotent producers also in a stream that is too large for DUMP.
 func TestAStandbyOfAHugeStream(t *testing.T) {
