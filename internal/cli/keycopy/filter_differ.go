@@ -15,7 +15,7 @@ import (
 
 // mergeFilter reads a sketch from both servers at the same time, and writes only the bytes that differ. One transaction writes those of a
 // chunk, so To keeps its items while the filter of From only gets more. It returns false if To does not take the header, or if a sketch
-// cannot be read to its end. Then the sketch has to be written as a whole, and To lacks items meanwhile.
+// cannot be read to its end. Then the sketch has to be written as a whole.
 func (d *Differ) mergeFilter(ctx context.Context, k *Key) (bool, error) {
 	from, to, stop := d.cursors(ctx, k) // To is read only after its header is replaced, so that its chunks have the same borders
 	defer stop()
