@@ -24,7 +24,7 @@ type Config struct {
 	Addr string
 
 	// PeerAddr is the address for other nodes, host:port. The default is a free port on loopback. At any other host
-	// than loopback, a new node joins with the setting "token-file".
+	// than loopback, and with a password, a new node joins with the setting "token-file".
 	PeerAddr string
 
 	// Join lists the peer addresses of members. A new node joins their cluster. Without Join it creates a cluster, which

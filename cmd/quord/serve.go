@@ -37,7 +37,7 @@ func (a *app) serve() *cobra.Command {
 			"--config names; a flag goes before the environment, the environment before the file.\n\n" +
 			"An empty directory needs --init (a new cluster) or --join (a member's peer address). Without either, the node\n" +
 			"creates a cluster if all addresses are loopback. If the directory contains a node, that node continues.\n\n" +
-			"A new node joins with a join token (--token-file or QUORD_TOKEN), unless --peer-addr is a loopback address.\n\n" +
+			"A new node joins with a join token (--token-file or QUORD_TOKEN), unless --peer-addr is on loopback and there is no password.\n\n" +
 			"Exit code 2 means that a restart is useless: the settings are wrong. A node that has left or was removed earlier exits\n" +
 			"with 1, or with 2 if it has --stay-down. A crash ends the process with SIGABRT. SIGHUP has no effect.",
 		Example: "  quord serve --init --dir ./data\n  quord serve --config /etc/quord/quord.yaml",

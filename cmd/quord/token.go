@@ -23,7 +23,7 @@ func (a *app) token() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "token",
 		Short: "Tokens with which new nodes join",
-		Long: "A new node needs a join token, unless its --peer-addr is a loopback address: `quord serve --join ... --token-file FILE`,\n" +
+		Long: "A new node needs a join token, unless it is on loopback and there is no password: `quord serve --join ... --token-file FILE`,\n" +
 			"or QUORD_TOKEN. Nodes that have joined do not need it any more.",
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -128,7 +128,7 @@ func (c *Core) handleRequest(from ident.NodeID, m *wire.Request, fetched bool) {
 		err = checkCommands(m.Tablet, m.Write, commands)
 	}
 	if err == nil && !c.members.IsMember(asker) {
-		err = onlyAdmits(asker, c.cfg.AsksForToken, commands)
+		err = onlyAdmits(asker, c.members.AsksForToken(), commands)
 	}
 	if err != nil {
 		answer.Outcome, answer.Text = request.Invalid, err.Error()

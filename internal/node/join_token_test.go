@@ -278,3 +278,40 @@ func TestManInTheMiddle(t *testing.T) {
 	cancel()
 	<-ended
 }
+
+// A member reads and changes all keys. So a local process without the password must not become one.
+func TestAPasswordGuardsThePeerAddressOnLoopback(t *testing.T) {
+	t.Parallel()
+	for _, own := range []bool{true, false} {
+		first, second := newMachine(t), newMachine(t)
+		if own {
+			first.start("--password", "secret")
+		} else {
+			first.start()
+			first.client().must("+OK", "CONFIG", "SET", "requirepass", "secret")
+		}
+		var want *config.Error
+		if _, err := second.open(t.Context(), "--join", first.peer, "--password", "secret"); !errors.As(err, &want) || want.Key != "token-file" {
+			t.Errorf("with the password, but without a token: %v", err)
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		ended := make(chan error, 1)
+		go func() {
+			_, err := second.open(ctx, "--join", first.peer)
+			ended <- err
+		}()
+		eventually(t, "both logs say why", func() error {
+			if !strings.Contains(second.log.String(), "wants a join token") || !strings.Contains(first.log.String(), "has no valid join token") {
+				return errors.New(second.log.String())
+			}
+			return nil
+		})
+		cancel()
+		if err := <-ended; !errors.Is(err, context.Canceled) {
+			t.Fatalf("without a token: %v", err)
+		}
+		second.start("--join", first.peer, "--token-file", filepath.Join(first.dir, config.TokenName))
+		second.stop()
+		second.start()
+	}
+}

@@ -113,6 +113,8 @@ func (n *Node) withHint(addr string, err error) error {
 	switch {
 	case errors.Is(err, peer.ErrStranger) && !n.cfg.Token.IsZero():
 		return fmt.Errorf("%w; this node's join token is %s: `quord token list` at a member shows the valid ones", err, n.cfg.Token)
+	case errors.Is(err, peer.ErrStranger):
+		return fmt.Errorf("%w; a cluster with a password wants a join token: give --token-file with one of `quord token new`", err)
 	case !mayBeWrongAddress(err):
 		return err
 	}

@@ -22,7 +22,7 @@ import (
 )
 
 // Standalone describes a node that runs in the place of redis-server. It is the only member of its cluster, and has no port for
-// peers: on loopback, that would admit every process without the password.
+// peers.
 type Standalone struct {
 	server.Standalone
 	// Binds replace all TCP addresses of the settings but that for HTTP. There may be none.

@@ -48,7 +48,7 @@ type Config struct {
 	// HostName, if not empty, is the name that the nodes advertise and join at, with Links. It must resolve to 127.0.0.2.
 	HostName string
 	// Token is the join token of all nodes. They then listen for their peers at every address of the machine, because a
-	// node at a loopback address asks for no token.
+	// node at a loopback address asks for none without a password.
 	Token string
 	// Sentinel gives every node a Sentinel.
 	Sentinel bool
@@ -217,6 +217,9 @@ func (c *Cluster) address(n *Node) error {
 	}
 	if c.cfg.Password != "" {
 		n.Env = append(n.Env, "QUORD_PASSWORD="+c.cfg.Password)
+		if c.cfg.Token == "" {
+			n.Env = append(n.Env, "QUORD_TOKEN=quord1-"+strings.Repeat("7e", 16)) // nodes with a password ask for one
+		}
 	}
 	_, port, err := net.SplitHostPort(n.PeerAddr)
 	if err != nil {

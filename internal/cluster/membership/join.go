@@ -154,7 +154,8 @@ func (m *Membership) admit() {
 	}
 	j.Tokens = tokens
 	application := &registry.Admit{Joiner: j, Ring: chosenFor}
-	if m.cfg.AsksForToken && !m.cfg.Token.IsZero() {
+	// The members may ask for a token although this node would not, because only they have a password.
+	if _, valid := m.Registry().JoinToken(m.cfg.Token.Verifier().Key); !m.cfg.Token.IsZero() && (valid || m.AsksForToken()) {
 		application.Token, application.Application = m.cfg.Token.Verifier().Key, m.cfg.Token.Apply(m.Cluster(), m.self)
 	}
 	m.tryChange(registry.Command{Admit: application}, m.handleAdmission)

@@ -151,7 +151,7 @@ func (m *Membership) CheckPeer(id ident.NodeID, cluster ident.ClusterID, p Proce
 	if own := m.Cluster(); !own.IsZero() && !cluster.IsZero() && own != cluster {
 		return m.refuseForeign(id, cluster)
 	}
-	if m.cfg.AsksForToken && m.hasRemoved(id) {
+	if m.hasRemoved(id) && m.AsksForToken() {
 		return &Refusal{fmt.Sprintf("node %s was removed from cluster %s for good", id, m.Cluster()), removedDetail}
 	}
 	m.mergeReports()

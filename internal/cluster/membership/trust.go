@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/jointoken"
+	"github.com/quorddb/quord/internal/redis/acl"
 )
 
 // A node accepts the members that its registry lists, by their keys, and new nodes with a join token (package
@@ -64,9 +65,22 @@ func (m *Membership) verifier(introduction []byte) (jointoken.Verifier, bool) {
 	return own, !m.cfg.Token.IsZero() && own.Key.Equal(key)
 }
 
+// AsksForToken reports whether a node that is no member needs a join token: by Config.AsksForToken, or because the clients of the
+// cluster have to log in. A member reads and changes all keys.
+func (m *Membership) AsksForToken() bool {
+	reg := m.Registry()
+	if m.cfg.AsksForToken || reg == nil {
+		return m.cfg.AsksForToken
+	}
+	if user := reg.Users().Of(acl.Default); user.Revision != 0 {
+		return !user.IsOpen()
+	}
+	return reg.Parameters()["requirepass"] != "" // in format 1
+}
+
 // CheckContact returns nil if a node has proved that it may connect. Otherwise it must not get an answer.
 func (m *Membership) CheckContact(c *Contact) error {
-	if !m.cfg.AsksForToken || m.IsMember(c.Node) {
+	if m.IsMember(c.Node) || !m.AsksForToken() {
 		return nil
 	}
 	introduction, _ := splitProof(c.Proof)
@@ -111,7 +125,7 @@ func (m *Membership) believes(id ident.NodeID) bool {
 		return true
 	case len(m.Others()) > 0:
 		return false
-	case !m.cfg.AsksForToken:
+	case !m.AsksForToken():
 		return true
 	}
 	p := m.peers[id]

@@ -292,8 +292,8 @@ func (s Serve) Exposed() (keys []string) {
 }
 
 // AsksForToken reports whether a new node has to prove with a join token that it may connect to this one, and this node
-// to a cluster that it joins. Only processes of the same machine reach a loopback address.
-func (s Serve) AsksForToken() bool { return !IsLoopback(s.PeerAddr) }
+// to a cluster that it joins. Without a password, the processes that reach a loopback address may use all keys anyway.
+func (s Serve) AsksForToken() bool { return !IsLoopback(s.PeerAddr) || s.Password != "" }
 
 // IsLoopback reports whether host:port is reachable only from this machine. It does not resolve names other than
 // localhost, because their addresses can change, and returns false for them.

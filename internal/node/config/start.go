@@ -39,7 +39,7 @@ var ErrUndecided = errors.New("the data directory is empty and neither --init no
 	"only a node whose addresses are all loopback makes a cluster unasked")
 
 // wantToken explains how to get a join token.
-const wantToken = "want a file with a join token (or QUORD_TOKEN), because peer-addr is not a loopback address: `quord token new` " +
+const wantToken = "want a file with a join token (or QUORD_TOKEN), because peer-addr is not a loopback address or the node has a password: `quord token new` " +
 	"at a member prints one, and --init has written one to " + TokenName + " in the data directory of the first node; nodes that " +
 	"make a cluster together with --init and --join need the same one, quord1- and 32 random hexadecimal digits"
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // Bounds of the users. The sizes are in bytes.
@@ -34,6 +35,9 @@ type Stored struct {
 	// Created is the revision that added the user. So a node notices a deletion even if the name is used again at once.
 	Created uint64 `json:"created,omitempty"`
 }
+
+// IsOpen reports whether the user is enabled and needs no password. Text begins with User.Flags.
+func (s Stored) IsOpen() bool { return strings.HasPrefix(string(s.Text), "on nopass ") }
 
 // Change stores and deletes users, all or none.
 type Change struct {
