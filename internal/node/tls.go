@@ -47,7 +47,7 @@ func newTLSHost(cfg *config.Serve, l listeners, log *slog.Logger) (*tlsHost, err
 		}
 		clients.Authorities = trusted.Pool
 	}
-	gate := secure.NewGate(secure.Config{Certificate: keeper.Certificate, Required: cfg.RequireTLS, Clients: clients, Log: log})
+	gate := secure.NewGate(secure.Config{Certificate: keeper.Certificate, Required: cfg.RequireTLS, RequiredLocally: cfg.RequireLocalTLS, Clients: clients, Log: log})
 	return &tlsHost{keeper: keeper, gate: gate, lacks: make(chan struct{}, 1), unsaved: make(chan registry.Authorities, 1)}, nil
 }
 
@@ -186,7 +186,7 @@ func (h *tlsHost) metrics(e httpd.Emitter) {
 	m := h.gate.Metrics()
 	e.Counter("quord_tls_handshakes_total", "Successful TLS handshakes of clients.", float64(m.Handshakes))
 	e.Counter("quord_tls_handshake_failures_total", "Failed TLS handshakes of clients.", float64(m.Failures))
-	e.Gauge("quord_clients_plain", "Connections without TLS that are not on loopback.", float64(m.Plain))
+	e.Gauge("quord_clients_plain", "Connections without TLS that --require-tls would refuse.", float64(m.Plain))
 	e.Counter("quord_clients_plain_refused_total", "Connections refused by --require-tls.", float64(m.Refused))
 	e.Gauge("quord_tls_certificate_expiry_seconds", "End of the node's certificate, since 1970; 0 without one.", float64(max(h.keeper.Expiry().Unix(), 0)))
 }

@@ -58,5 +58,5 @@ func (c *Conn) Users() []string { return c.users }
 
 // LacksCertificate reports whether a client must have a certificate, and has none. conn is nil for a plain client.
 func (g *Gate) LacksCertificate(from net.Addr, conn *Conn) bool {
-	return g.cfg.Clients.required() && isRemote(from) && (conn == nil || !conn.certified)
+	return g.cfg.Clients.required() && !g.exempts(from) && (conn == nil || !conn.certified)
 }

@@ -28,7 +28,7 @@ const (
 )
 
 // refusal is the reply to a plain client if TLS is required.
-const refusal = "-DENIED this node requires TLS for clients on other machines (--require-tls). Connect to the same port with TLS, " +
+const refusal = "-DENIED this node requires TLS (--require-tls). Connect to the same port with TLS, " +
 	"as in `redis-cli --tls --cacert FILE`; `quord ca` on a node prints that file"
 
 // ErrPlain is returned for a plain client that was refused.
@@ -38,9 +38,9 @@ var ErrPlain = errors.New("TLS is required")
 type Config struct {
 	// Certificate returns the certificate for a handshake. It may wait until its context ends.
 	Certificate func(context.Context) (*tls.Certificate, error)
-	// Required refuses plain clients that are not on loopback.
-	Required bool
-	Clients  Clients
+	// Required refuses plain clients, except those that IsLocal accepts. RequiredLocally refuses these too, and implies Required.
+	Required, RequiredLocally bool
+	Clients                   Clients
 	// Timeout is the time for a handshake; default 10 s.
 	Timeout time.Duration
 	Log     *slog.Logger
@@ -61,7 +61,7 @@ func NewGate(cfg Config) *Gate {
 	if cfg.Timeout == 0 {
 		cfg.Timeout = defaultTimeout
 	}
-	cfg.Required = cfg.Required || cfg.Clients.required()
+	cfg.Required = cfg.Required || cfg.RequiredLocally || cfg.Clients.required()
 	return &Gate{cfg: cfg, tls: &tls.Config{
 		MinVersion:                  tls.VersionTLS12,
 		GetCertificate:              func(h *tls.ClientHelloInfo) (*tls.Certificate, error) { return cfg.Certificate(h.Context()) },
@@ -123,17 +123,25 @@ func (g *Gate) handshake(ctx context.Context, conn net.Conn, insists bool) (*Con
 }
 
 // Refuses reports whether a client at an address must use TLS.
-func (g *Gate) Refuses(from net.Addr) bool { return g.cfg.Required && isRemote(from) }
+func (g *Gate) Refuses(from net.Addr) bool { return g.cfg.Required && !g.exempts(from) }
 
-func isRemote(a net.Addr) bool {
-	tcp, ok := a.(*net.TCPAddr)
-	return ok && !tcp.IP.IsLoopback()
+// exempts reports whether a client needs neither TLS nor a certificate. That holds for all without TCP, such as those of a Unix socket.
+func (g *Gate) exempts(from net.Addr) bool {
+	_, isTCP := from.(*net.TCPAddr)
+	return !isTCP || IsLocal(from) && !g.cfg.RequiredLocally
+}
+
+// IsLocal reports whether a client connects from 127.0.0.1 or ::1. Other addresses on loopback do not count, because a proxy such as
+// that of Istio brings the clients of other machines from there.
+func IsLocal(from net.Addr) bool {
+	tcp, ok := from.(*net.TCPAddr)
+	return ok && (tcp.IP.Equal(net.IPv4(127, 0, 0, 1)) || tcp.IP.Equal(net.IPv6loopback))
 }
 
 // AdmitPlain counts a plain client of the Redis protocol until leave is called. Or it sends the client an error, and returns
 // ErrPlain; the caller then closes the connection.
 func (g *Gate) AdmitPlain(conn net.Conn) (leave func(), err error) {
-	if !isRemote(conn.RemoteAddr()) {
+	if g.exempts(conn.RemoteAddr()) {
 		return func() {}, nil
 	}
 	if g.cfg.Required {
@@ -143,6 +151,9 @@ func (g *Gate) AdmitPlain(conn net.Conn) (leave func(), err error) {
 		text := refusal
 		if g.cfg.Clients.required() {
 			text += ". It also requires a client certificate (--tls-client-ca)"
+		}
+		if from, _ := conn.RemoteAddr().(*net.TCPAddr); from.IP.IsLoopback() && !g.cfg.RequiredLocally {
+			text += ". Only 127.0.0.1 and ::1 are exempt: behind a proxy that encrypts for its clients, start the node without these settings"
 		}
 		_, _ = io.WriteString(conn, text+"\r\n")
 		_, _ = io.CopyN(io.Discard, conn, lingerBytes)
@@ -160,7 +171,7 @@ func (g *Gate) AdmitPlain(conn net.Conn) (leave func(), err error) {
 type Metrics struct {
 	// Handshakes counts the successful handshakes, Failures the other ones, and Refused the refused plain clients.
 	Handshakes, Failures, Refused uint64
-	// Plain is the number of plain clients that are not on loopback. PlainLeft is when the latest one left, or zero.
+	// Plain is the number of plain clients that are not exempt. PlainLeft is when the latest one left, or zero.
 	Plain     int64
 	PlainLeft time.Time
 }

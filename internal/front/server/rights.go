@@ -2,9 +2,9 @@ package server
 
 import (
 	"fmt"
-	"net"
 	"sync/atomic"
 
+	"github.com/quorddb/quord/internal/front/secure"
 	"github.com/quorddb/quord/internal/front/users"
 	"github.com/quorddb/quord/internal/redis/acl"
 	"github.com/quorddb/quord/internal/redis/eval"
@@ -26,8 +26,7 @@ type rights struct {
 // begin gives a new or reset session its first user, and reports whether it is logged in.
 func (r *rights) begin(c *session) (authenticated bool) {
 	if r.c == nil {
-		from, isTCP := c.conn.RemoteAddr().(*net.TCPAddr)
-		r.c, r.rescued = c, c.srv.cfg.Rescue && isTCP && from.IP.IsLoopback()
+		r.c, r.rescued = c, c.srv.cfg.Rescue && secure.IsLocal(c.conn.RemoteAddr())
 	}
 	if console, ok := c.conn.(*visitorConn); ok {
 		r.account.Store(console.visitor.account)

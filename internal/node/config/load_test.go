@@ -248,7 +248,7 @@ func TestEverySettingEverywhere(t *testing.T) {
 		"request-timeout": "1s", "max-value": "1KiB", "max-clients": "1", "memory": "1GB", "search-memory": "1GB", "password": "p", "insecure": "true", "rescue": "true", "stay-down": "true", "audit": "-", "audit-writes": "a,b",
 		"log-format": "json", "log-level": "debug", "token-file": "/t",
 		"sentinel-addr": "127.0.0.1:5", "sentinel-name": "a,b", "failover-addr": "127.0.0.1:6",
-		"require-tls": "true", "tls-name": "a,b", "tls-cert": "c", "tls-key": "k", "metrics-auth": "true",
+		"require-tls": "true", "require-local-tls": "true", "tls-name": "a,b", "tls-cert": "c", "tls-key": "k", "metrics-auth": "true",
 		"tls-client-ca": "a", "tls-client-optional": "true", "tls-client-user": "CN",
 		"maxmemory": "1gb", "maxmemory-policy": "allkeys-lru", "unixsocket": "/s", "unixsocketperm": "770",
 		"backup-to": "/b", "backup-keep": "7", "backup-recipient": "age1a,age1b",

@@ -97,10 +97,10 @@ type Serve struct {
 	Insecure bool
 	// StayDown makes `quord serve` exit with 2 instead of 1 if the node has left or was removed.
 	StayDown bool
-	// Rescue gives all rights to clients on loopback, for a lost password.
+	// Rescue gives all rights to clients at 127.0.0.1 and ::1, for a lost password.
 	Rescue bool
-	// RequireTLS refuses Redis clients without TLS unless they are on loopback.
-	RequireTLS bool
+	// RequireTLS refuses Redis clients without TLS unless they connect from 127.0.0.1 or ::1. RequireLocalTLS refuses those too.
+	RequireTLS, RequireLocalTLS bool
 	// TLSCert and TLSKey name the operator's certificate and its key. If they are "", the node makes a certificate, also for TLSNames.
 	TLSCert, TLSKey string
 	TLSNames        []string

@@ -205,8 +205,12 @@ var settings = []setting{
 		set: func(s *Serve, v string) error { return setBool(&s.Rescue, v) },
 	},
 	{
-		key: "require-tls", kind: "bool", def: "false", usage: "refuse Redis clients without TLS, unless they are on loopback",
+		key: "require-tls", kind: "bool", def: "false", usage: "refuse Redis clients without TLS, unless they connect from 127.0.0.1 or ::1",
 		set: func(s *Serve, v string) error { return setBool(&s.RequireTLS, v) },
+	},
+	{
+		key: "require-local-tls", kind: "bool", def: "false", usage: "like require-tls, but also for 127.0.0.1 and ::1, as behind a proxy on this machine",
+		set: func(s *Serve, v string) error { return setBool(&s.RequireLocalTLS, v) },
 	},
 	{key: "tls-name", kind: "HOST,...", unset: "none", usage: "further names for the certificate that the node makes, such as that of a load balancer", set: setTLSNames},
 	{
