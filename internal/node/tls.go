@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"net"
 	"os"
 	"path/filepath"
 	"time"
@@ -192,12 +191,12 @@ func (h *tlsHost) metrics(e httpd.Emitter) {
 }
 
 // metricsLogin returns httpd.Config.Login. Nobody gets in until the node knows its users.
-func (n *Node) metricsLogin() func(ctx context.Context, user, password string, from net.Addr) bool {
+func (n *Node) metricsLogin() func(ctx context.Context, user, password string, from httpd.Client) bool {
 	if !n.cfg.MetricsAuth {
 		return nil
 	}
-	return func(ctx context.Context, user, password string, from net.Addr) bool {
+	return func(ctx context.Context, user, password string, from httpd.Client) bool {
 		s := n.serverForHTTP()
-		return s != nil && s.MayReadMetrics(ctx, user, password, from)
+		return s != nil && s.MayReadMetrics(ctx, user, password, from.Addr, from.Named)
 	}
 }

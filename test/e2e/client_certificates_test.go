@@ -4,10 +4,13 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
+	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
+	"io"
 	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"strings"
@@ -80,5 +83,38 @@ func TestClientCertificates(t *testing.T) {
 		func() string { return n.Tail(10) })
 	if got := redisCLI(n.Addr, app, "ping"); got == "PONG" {
 		t.Error("the old authority is still trusted")
+	}
+}
+
+// The console of a node without a password shows nothing to a certificate whose user was deleted.
+func TestTheConsoleRefusesARevokedCertificate(t *testing.T) {
+	t.Parallel()
+	trusted, issue := clientAuthority(t)
+	n := newCluster(t, cluster.Config{Nodes: 1, Tablets: 1, Flags: []string{"--tls-client-ca", fileWith(t, trusted), "--tls-client-user", "CN"}}).Nodes[0]
+	file := issue("app")
+	certificate, err := tls.LoadX509KeyPair(file, file)
+	must(t, err)
+	own, _, _, err := cluster.Run(t.Context(), "ca", "--addr", n.Addr)
+	must(t, err)
+	trust := &tls.Config{Certificates: []tls.Certificate{certificate}, RootCAs: x509.NewCertPool()}
+	trust.RootCAs.AppendCertsFromPEM([]byte(own))
+	browser := &http.Client{Timeout: time.Minute, Transport: &http.Transport{TLSClientConfig: trust, DisableKeepAlives: true}}
+	wantUser := func(user string) {
+		t.Helper()
+		res, err := browser.Get("https://" + n.HTTPAddr + "/console/session")
+		must(t, err)
+		defer res.Body.Close()
+		if body, err := io.ReadAll(res.Body); !strings.Contains(string(body), `"user":"`+user+`"`) {
+			t.Errorf("got %s, %v; want the user %q", body, err, user)
+		}
+	}
+	must(t, client(t, n).ACLSetUser(t.Context(), "app", "on").Err())
+	wantUser("default")
+	must(t, client(t, n).ACLDelUser(t.Context(), "app").Err())
+	wantUser("")
+	res, err := browser.PostForm("https://"+n.HTTPAddr+"/console/login", map[string][]string{"user": {"default"}, "password": {"any"}})
+	must(t, err)
+	if res.Body.Close(); res.StatusCode != http.StatusForbidden {
+		t.Errorf("a login without a password has the status %d", res.StatusCode)
 	}
 }

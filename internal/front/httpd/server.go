@@ -40,7 +40,7 @@ type Config struct {
 	// Gate lets clients use HTTPS. It may be nil.
 	Gate *secure.Gate
 	// Login reports whether a user may read /metrics. If it is nil, that page is open to all.
-	Login func(ctx context.Context, user, password string, from net.Addr) bool
+	Login func(ctx context.Context, user, password string, from Client) bool
 	// Pages serves /, /pages/ and /console/. If it is nil, / lists the other paths.
 	Pages Pages
 	// Sources emit the metrics.

@@ -80,6 +80,7 @@ type Client struct {
 	NeedsTLS bool
 	// NeedsCertificate is the same for --tls-client-ca.
 	NeedsCertificate bool
+	Named            secure.Named
 }
 
 // CertificateRefusal is the answer to a client with NeedsCertificate.
@@ -92,7 +93,10 @@ func ClientOf(r *http.Request) Client {
 		return Client{}
 	}
 	from, plain := c.RemoteAddr(), c.encrypted == nil
-	return Client{Addr: from, Encrypted: !plain, NeedsTLS: plain && c.gate.Refuses(from), NeedsCertificate: c.gate.LacksCertificate(from, c.encrypted)}
+	return Client{
+		Addr: from, Encrypted: !plain, NeedsTLS: plain && c.gate.Refuses(from), NeedsCertificate: c.gate.LacksCertificate(from, c.encrypted),
+		Named: c.encrypted.Named(),
+	}
 }
 
 // withLogin lets a request pass only if Config.Login accepts the user and the password of its basic authentication.
@@ -110,7 +114,7 @@ func withLogin(cfg Config, next http.Handler) http.Handler {
 			answer(w, http.StatusForbidden, "this node requires TLS for passwords (--require-tls): use https at the same port")
 			return
 		}
-		if user, password, ok := r.BasicAuth(); !ok || !cfg.Login(r.Context(), user, password, client.Addr) {
+		if user, password, ok := r.BasicAuth(); !ok || !cfg.Login(r.Context(), user, password, client) {
 			w.Header().Set("WWW-Authenticate", `Basic realm="Quord"`)
 			answer(w, http.StatusUnauthorized, "this page needs the name and the password of a user who may run INFO (--metrics-auth)")
 			return

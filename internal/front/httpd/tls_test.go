@@ -58,7 +58,7 @@ func checkPages(t *testing.T, clients secure.Clients, want map[string]int) {
 	}
 	s := Open(farListener{l}, Config{
 		Gate:  secure.NewGate(secure.Config{Certificate: func(context.Context) (*tls.Certificate, error) { return cert, nil }, Required: true, Clients: clients, Log: slog.Default()}),
-		Login: func(_ context.Context, user, password string, _ net.Addr) bool { return user == "u" && password == "p" },
+		Login: func(_ context.Context, user, password string, _ Client) bool { return user == "u" && password == "p" },
 	})
 	defer s.Close(t.Context())
 	client := http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}

@@ -43,18 +43,32 @@ func (c Clients) identify(conn *Conn, state tls.ConnectionState) {
 	if conn.certified = len(state.VerifiedChains) > 0; !conn.certified {
 		return
 	}
+	conn.named.Wanted = c.User != ""
 	switch leaf := state.VerifiedChains[0][0]; {
 	case c.User == CommonName && leaf.Subject.CommonName != "":
-		conn.users = []string{leaf.Subject.CommonName}
+		conn.named.Users = []string{leaf.Subject.CommonName}
 	case c.User == URI:
 		for _, uri := range leaf.URIs {
-			conn.users = append(conn.users, uri.String())
+			conn.named.Users = append(conn.named.Users, uri.String())
 		}
 	}
 }
 
-// Users returns the names of users in the client's verified certificate, as Clients.User selects them.
-func (c *Conn) Users() []string { return c.users }
+// Named is what a verified certificate says about the user of its client.
+type Named struct {
+	// Wanted is set if the client has a certificate, and the node takes users from certificates.
+	Wanted bool
+	// Users are the names that Clients.User selects.
+	Users []string
+}
+
+// Named returns the users in the client's certificate. c is nil for a plain client.
+func (c *Conn) Named() Named {
+	if c == nil {
+		return Named{}
+	}
+	return c.named
+}
 
 // LacksCertificate reports whether a client must have a certificate, and has none. conn is nil for a plain client.
 func (g *Gate) LacksCertificate(from net.Addr, conn *Conn) bool {

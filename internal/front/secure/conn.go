@@ -24,7 +24,7 @@ type Conn struct {
 	under    *transport
 
 	certified bool // the client has a verified certificate
-	users     []string
+	named     Named
 
 	next    [1]byte // the first byte that the latest Read had no room for
 	hasNext atomic.Bool

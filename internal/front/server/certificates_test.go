@@ -74,3 +74,36 @@ func TestACertificateIsRequired(t *testing.T) {
 		t.Errorf("a client without a certificate has read %d bytes: %v", n, err)
 	}
 }
+
+// Deleting a user revokes its certificate, also if the default user needs no password.
+func TestARevokedCertificateGetsNothingWithoutAPassword(t *testing.T) {
+	certificate, pool := selfSigned(t, "app"), x509.NewCertPool()
+	pool.AddCert(certificate.Leaf)
+	clients := secure.Clients{Authorities: func() *x509.CertPool { return pool }, Optional: true, User: secure.CommonName}
+	s := newTLSServer(t, Config{}, secure.Config{Clients: clients}, time.Now())
+	operator, _ := s.dialTLS()
+	operator.set("app", "on +@all")
+	operator.set("other", "on >secret +@all")
+	operator.set("open", "on nopass +@all")
+	s.trust = s.trust.Clone()
+	s.trust.Certificates = []tls.Certificate{certificate}
+	before, _ := s.dialTLS()
+	before.want(`"app"`, "ACL", "WHOAMI")
+	named := secure.Named{Wanted: true, Users: []string{"app"}}
+	if !s.MayReadMetrics(t.Context(), "default", "", nil, named) {
+		t.Error("a valid certificate cannot read the metrics")
+	}
+
+	operator.want("(integer) 1", "ACL", "DELUSER", "app")
+	before.closed()
+	c, _ := s.dialTLS()
+	for _, attempt := range [][]string{{"PING"}, {"RESET"}, {"AUTH", "any"}, {"AUTH", "default", "any"}, {"HELLO", "2", "AUTH", "open", "any"}} {
+		c.do(attempt...)
+		c.want("(error) "+errUnnamed, "GET", "k")
+	}
+	c.want(`"OK"`, "AUTH", "other", "secret")
+	c.want(`"other"`, "ACL", "WHOAMI")
+	if s.MayReadMetrics(t.Context(), "default", "", nil, named) || !s.MayReadMetrics(t.Context(), "other", "secret", nil, named) {
+		t.Error("the metrics do not depend on a password")
+	}
+}

@@ -108,6 +108,8 @@ func (c *session) auth(args [][]byte, out []byte) []byte {
 		return resp.AppendError(out, errSyntax)
 	case len(args) == 3:
 		user, password = args[1], args[2]
+	case c.srv.users.NoPassword() && c.rights.unnamed:
+		return resp.AppendError(out, errUnnamed)
 	case c.srv.users.NoPassword() && !c.rights.rescued:
 		return resp.AppendError(out, "ERR AUTH <password> called without any password configured for the default user. "+
 			"Are you sure your configuration is correct?")

@@ -7,15 +7,19 @@ import (
 
 	"github.com/quorddb/quord/internal/front/audit"
 	"github.com/quorddb/quord/internal/front/auth"
+	"github.com/quorddb/quord/internal/front/secure"
 	"github.com/quorddb/quord/internal/front/users"
 	"github.com/quorddb/quord/internal/redis/acl"
 	"github.com/quorddb/quord/internal/redis/command"
 )
 
 // MayReadMetrics reports whether a password is that of a user who may run INFO.
-func (s *Server) MayReadMetrics(ctx context.Context, user, password string, client net.Addr) bool {
+func (s *Server) MayReadMetrics(ctx context.Context, user, password string, client net.Addr, named secure.Named) bool {
 	account, info := s.loginOverHTTP(ctx, "/metrics", user, password, client), [][]byte{[]byte("info")}
-	return account != nil && command.Lookup(info[0]).CheckRights(&account.Now().Rights, 0, info).Reason == acl.Allowed
+	if account == nil || s.NeedsPassword(named) && s.users.TakesAnyPassword(account.Name, account.Now()) {
+		return false
+	}
+	return command.Lookup(info[0]).CheckRights(&account.Now().Rights, 0, info).Reason == acl.Allowed
 }
 
 // loginOverHTTP returns the account with a name and a password, or nil. Wrong passwords delay the next ones from the same address, as

@@ -91,7 +91,7 @@ func (c *session) decide(b *batch, k *call, cmd resp.Command) {
 	k.entry = c.lastEntry
 	if !c.authenticated && spec.Flags&eval.NoAuth == 0 {
 		k.rejected = true
-		b.inline = resp.AppendError(b.inline, "NOAUTH Authentication required.")
+		b.inline = resp.AppendError(b.inline, c.rights.loginError())
 		return
 	}
 	if c.rights.rejects(b, k, cmd.Args) {

@@ -12,6 +12,9 @@ import (
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
+const errUnnamed = "NOAUTH the client's certificate names no enabled user (--tls-client-user): create that user with ACL SETUSER, " +
+	"or log in as one that has a password"
+
 // rights checks the commands of a session against the rules of its user.
 type rights struct {
 	c *session
@@ -19,6 +22,8 @@ type rights struct {
 	account atomic.Pointer[users.Account]
 	// rescued is set for a client on loopback with Config.Rescue.
 	rescued bool
+	// unnamed is set if the client's certificate should name its user, and names no enabled one. Only a password lets it in.
+	unnamed bool
 	// changing is set while the session changes users. If it has to be closed, it closes itself after its reply.
 	changing atomic.Bool
 }
@@ -37,7 +42,7 @@ func (r *rights) begin(c *session) (authenticated bool) {
 		return true
 	}
 	r.account.Store(c.srv.users.Find(acl.Default))
-	return c.srv.users.Open() && !c.srv.cfg.Standalone.needsPassword(c.conn)
+	return c.srv.users.Open() && !r.unnamed && !c.srv.cfg.Standalone.needsPassword(c.conn)
 }
 
 // login checks a password, and makes its user that of the session.
@@ -48,7 +53,7 @@ func (r *rights) login(name, password, command []byte) bool {
 		return true
 	}
 	a := c.srv.users.Login(c.srv.stopping, name, password, c.from, c.disconnected)
-	if a == nil || a.Now().NoPassword && c.srv.cfg.Standalone.needsPassword(c.conn) {
+	if a == nil || a.Now().NoPassword && c.srv.cfg.Standalone.needsPassword(c.conn) || r.unnamed && c.srv.users.TakesAnyPassword(a.Name, a.Now()) {
 		r.note(users.NewRefusal("auth", r.context(), command, name), "")
 		return false
 	}
@@ -59,17 +64,33 @@ func (r *rights) login(name, password, command []byte) bool {
 	return true
 }
 
-// loginByCertificate gives a new session the first enabled user among the names in its client's certificate, and reports whether there is one.
-func (r *rights) loginByCertificate(names []string) bool {
-	for _, name := range names {
-		if a := r.c.srv.users.Find(name); a != nil && a.Now().Enabled && !r.rescued {
-			r.account.Store(a)
-			r.c.trail.login([]byte("certificate"))
-			r.c.quit = r.c.quit || a.Now().Deleted // AdoptUsers may have missed the session
-			return true
-		}
+// loginByCertificate gives a new session the first enabled user in its client's certificate. If there is none, the session is logged
+// out, also if the default user needs no password: deleting a user revokes its certificate.
+func (r *rights) loginByCertificate(named secure.Named) {
+	if !named.Wanted || r.rescued {
+		return
 	}
-	return false
+	a := r.c.srv.users.FirstEnabled(named.Users)
+	r.unnamed = a == nil
+	r.c.setAuthenticated(a != nil)
+	if a != nil {
+		r.account.Store(a)
+		r.c.trail.login([]byte("certificate"))
+		r.c.quit = r.c.quit || a.Now().Deleted // AdoptUsers may have missed the session
+	}
+}
+
+// loginError returns the error for a command of a client that has not logged in.
+func (r *rights) loginError() string {
+	if r.unnamed && r.c.srv.users.Open() {
+		return errUnnamed
+	}
+	return "NOAUTH Authentication required."
+}
+
+// NeedsPassword reports whether a client gets nothing without a password, because its certificate names no enabled user.
+func (s *Server) NeedsPassword(named secure.Named) bool {
+	return named.Wanted && s.users.FirstEnabled(named.Users) == nil
 }
 
 func (r *rights) name() string        { return r.account.Load().Name }

@@ -57,8 +57,7 @@ func (s *Server) VisitAs(ctx context.Context, user, password string, client net.
 	if s.cfg.Audit != nil {
 		s.cfg.Audit.Note(audit.Event{Kind: audit.Login, User: account.Name, Address: addrOf(client), Command: "/console", Outcome: "OK"})
 	}
-	anyPassword := version.NoPassword && (account.Name != acl.Default || s.users.NoPassword())
-	return &Visitor{HasPassword: !anyPassword, srv: s, account: account, version: version, client: client}
+	return &Visitor{HasPassword: !s.users.TakesAnyPassword(account.Name, version), srv: s, account: account, version: version, client: client}
 }
 
 // Viewer returns the user for Server.Reports.

@@ -181,6 +181,21 @@ func (d *Directory) parse(s acl.Stored) *acl.User {
 // Find returns the account with a name, or nil.
 func (d *Directory) Find(name string) *Account { return d.state.Load().accounts[name] }
 
+// FirstEnabled returns the first enabled account among some names, or nil.
+func (d *Directory) FirstEnabled(names []string) *Account {
+	for _, name := range names {
+		if a := d.Find(name); a != nil && a.Now().Enabled {
+			return a
+		}
+	}
+	return nil
+}
+
+// TakesAnyPassword reports whether a version of a user needs no password at this node.
+func (d *Directory) TakesAnyPassword(name string, v *Version) bool {
+	return v.NoPassword && (name != acl.Default || d.cfg.Password == "")
+}
+
 // Attempt describes a login for an auth.Throttle.
 func (d *Directory) Attempt(from netip.Prefix, name, password string) auth.Attempt {
 	attempt := auth.Attempt{From: from, User: name, Password: password}

@@ -47,6 +47,9 @@ func (c *Console) checkOpenAccess(r *http.Request, v *server.Visitor) error {
 	if v.HasPassword {
 		return nil
 	}
+	if named := httpd.ClientOf(r).Named; named.Wanted && c.cfg.Server().NeedsPassword(named) {
+		return &failure{http.StatusForbidden, "the client's certificate names no enabled user (--tls-client-user): log in as a user that has a password"}
+	}
 	if from, _ := netip.ParseAddrPort(r.RemoteAddr); c.cfg.OnlyLoopback && !from.Addr().IsLoopback() {
 		return &failure{http.StatusForbidden, "this node has no password, and its --addr is on loopback, so it shows its data only on its own machine"}
 	}
@@ -83,8 +86,8 @@ func (c *Console) setCookie(w http.ResponseWriter, r *http.Request, token string
 // visitor returns the user of a request: the one who has logged in, or the default user if it needs no password.
 func (c *Console) visitor(r *http.Request) (*server.Visitor, error) {
 	v := c.logins.find(c.token(r))
-	if v == nil {
-		v = c.cfg.Server().Visit(httpd.ClientOf(r).Addr)
+	if client := httpd.ClientOf(r); v == nil && !c.cfg.Server().NeedsPassword(client.Named) {
+		v = c.cfg.Server().Visit(client.Addr)
 	}
 	if v == nil {
 		return nil, errNoLogin
