@@ -18,6 +18,7 @@
 //
 //	node.key  the node's Ed25519 private key (PEM, PKCS #8), created once; it is the identity of the node
 //	cluster-authority.pem  the certificates of the authorities, for `quord ca`; the node writes it from its registry
+//	password.json  a slow hash of the password at the latest start, and the hashes of the cluster that it replaces (lastPassword)
 //	store/    the store (package store): state, logs, boot counter, cluster, registry
 //
 // Open starts a node and returns when it is a member of its cluster and serves requests. Close transfers leadership,

@@ -49,6 +49,7 @@ type Node struct {
 	started time.Time
 
 	standalone *Standalone // nil unless the node runs in the place of redis-server
+	replaced   []string    // see replacedPasswords
 
 	store     *store.Store
 	broken    chan error // capacity 1: the reason why the store refuses writes
@@ -214,6 +215,7 @@ func (n *Node) open(ctx context.Context, l listeners, key ed25519.PrivateKey, st
 		return err
 	}
 	n.store.Evaluated(elapsed() - opening) // the replicas have applied their logs again
+	n.replaced = n.replacedPasswords(c.Membership().Registry())
 	if err := n.connect(c, l.peer, key, boot); err != nil {
 		return err
 	}
@@ -420,7 +422,7 @@ func (n *Node) serve(ctx context.Context, l listeners) error {
 		n.log.Warn(l.rescueWarning())
 	}
 	s, err := server.New(server.Config{
-		NodeID: n.self.String(), Families: &n.families, Loops: n.loops, Password: n.cfg.Password, Rescue: n.cfg.Rescue, MaxClients: clients, MaxValue: int(n.cfg.MaxValue), Log: n.log, Gate: n.tls.gate,
+		NodeID: n.self.String(), Families: &n.families, Loops: n.loops, Password: n.cfg.Password, Replaced: n.replaced, Rescue: n.cfg.Rescue, MaxClients: clients, MaxValue: int(n.cfg.MaxValue), Log: n.log, Gate: n.tls.gate,
 		Audit: n.audit, AuditWrites: n.cfg.AuditWrites, Saver: n.saver, RDB: n.rdb, MaxCopies: int64(n.cfg.Memory) / 32, AnswerConsole: n.pages.Answer,
 		MaxInput: max(int64(n.cfg.Memory)/8, 2*int64(n.cfg.MaxValue)), MaxPipelines: max(int64(n.cfg.Memory)/64, 4<<20),
 		MaxReplies: max(int64(n.cfg.Memory)/8, 2*int64(n.cfg.MaxValue)), MaxSubscribed: int64(n.cfg.Memory) / 16, MaxCached: int64(n.cfg.Memory) / 16,

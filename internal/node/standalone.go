@@ -53,7 +53,7 @@ func mayExist(path string) bool {
 // Paths returns all files and directories that a node makes in its directory, with the drafts of the files.
 func Paths(dir string) []string {
 	paths := []string{filepath.Join(dir, storeDir)}
-	for _, name := range []string{keyFile, config.TokenName, auditHeadFile} {
+	for _, name := range []string{keyFile, config.TokenName, auditHeadFile, passwordFile} {
 		paths = append(paths, filepath.Join(dir, name), filepath.Join(dir, name+".new"))
 	}
 	return paths

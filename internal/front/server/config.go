@@ -20,6 +20,8 @@ import (
 type Config struct {
 	// Password is that of the default user, unless the cluster has one. If both are empty, this user needs none.
 	Password string
+	// Replaced is users.Config.Replaced.
+	Replaced []string
 	// NodeID is the id of this node.
 	NodeID string
 	// Rescue gives all rights to clients on loopback, whatever password they send.

@@ -111,7 +111,7 @@ func New(cfg Config, backend Backend) (*Server, error) {
 	pipelines := resp.NewPool(cfg.MaxPipelines)
 	s := &Server{
 		cfg: cfg, backend: backend, started: cfg.Now(),
-		users:     users.New(users.Config{Password: cfg.Password, RedisRules: cfg.Standalone != nil, Store: backend, Log: cfg.Log}),
+		users:     users.New(users.Config{Password: cfg.Password, Replaced: cfg.Replaced, RedisRules: cfg.Standalone != nil, Store: backend, Log: cfg.Log}),
 		pipelines: pipelines, seats: input.NewSeats(pipelines.Pipelines()), input: budget.New(cfg.MaxInput), replies: budget.New(cfg.MaxReplies),
 		listeners: map[net.Listener]struct{}{}, sessions: map[int64]*session{},
 		monitors: monitors{sessions: map[*session]struct{}{}}, topics: newTopics(), syncTurn: make(chan struct{}, 1),

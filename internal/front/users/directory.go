@@ -27,6 +27,9 @@ type Store interface {
 type Config struct {
 	// Password is this node's own password for the default user; "" means none.
 	Password string
+	// Replaced are hashes of the default user that are older than Password. While that user has one of them, Password takes their
+	// place at this node. A new password has a new salt, so CONFIG SET requirepass always ends that.
+	Replaced []string
 	// RedisRules takes all rules as written for Redis: a change stores the result of command.ConfineAsInRedis.
 	RedisRules bool
 	Store      Store
@@ -75,6 +78,7 @@ type Version struct {
 
 	revision  uint64
 	passwords *auth.Passwords
+	later     atomic.Pointer[auth.Passwords] // see laterPasswords
 }
 
 // Now returns the present version of the user.
@@ -224,6 +228,11 @@ func (d *Directory) Login(ctx context.Context, name, password []byte, from netip
 	if a != nil {
 		switch v := a.Now(); {
 		case !v.Enabled:
+		case isDefault && d.replaces(v.User):
+			if auth.Equal(sum, d.ownSum) {
+				return a
+			}
+			passwords = d.laterPasswords(v)
 		case !v.NoPassword:
 			passwords = v.passwords
 		case !isDefault || d.cfg.Password == "" || auth.Equal(sum, d.ownSum):

@@ -8,6 +8,7 @@
 // Until the registry has acl.Default, this user has all rights, and the password that CONFIG SET requirepass has stored as a
 // parameter in format 1. While it has no password for the whole cluster, each node asks for its own (Config.Password).
 // ACL SETUSER default >NEW only adds a password, so that of the executing node stays valid. The rule nopass returns to each node's own.
+// A node whose own password has changed later than that of the cluster asks for its own again (Config.Replaced).
 //
 // # Checks
 //
