@@ -118,13 +118,18 @@ func (im *image) followDataDir(name, value string) {
 	}
 }
 
-// checkOpen refuses a default user without a password, as Bitnami's image does. A node that has run before must start again.
+// checkOpen refuses a default user without a password, as Bitnami's image does, or beside an ignored REDIS_PASSWORD.
+// A node that has run before must start again.
 func (l *loader) checkOpen() error {
 	advice := "set REDIS_PASSWORD, or"
 	if l.mountedConf != "" {
 		advice = "add requirepass to " + l.mountedConf + ", beside which REDIS_PASSWORD has no effect, or set"
 	}
 	problem := "the user default has no password, which Bitnami's image refuses: " + advice + " ALLOW_EMPTY_PASSWORD=yes"
+	if l.ignoresPassword {
+		problem = "REDIS_PASSWORD sets no password without a volume below /bitnami, as in the official image, so the server is open: " +
+			"add --requirepass to the command, or set ALLOW_EMPTY_PASSWORD=yes"
+	}
 	switch {
 	case !l.needsPassword:
 	case node.Exists(filepath.Join(l.dir, NodeDir)):
@@ -133,6 +138,13 @@ func (l *loader) checkOpen() error {
 		return errors.New(problem)
 	}
 	return nil
+}
+
+// noteIgnoredPassword keeps a server from being open by mistake. Laravel's settings give the variable the value null for no password.
+func (im *image) noteIgnoredPassword() {
+	password := variable(im.environ, "REDIS_PASSWORD")
+	im.ignoresPassword = password != "" && password != "null"
+	im.needsPassword = im.ignoresPassword && !isYes(im.value("ALLOW_EMPTY_PASSWORD"))
 }
 
 // warnOfBitnami names the settings of Bitnami's images that are not applied. Many services give REDIS_PASSWORD to the official image,

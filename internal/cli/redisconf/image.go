@@ -39,6 +39,7 @@ func (l *loader) readInImage(args []string, stdin string, environ []string) erro
 		im.readBitnami(server)
 	} else {
 		im.warnOfBitnami()
+		im.noteIgnoredPassword()
 		im.readStack()
 	}
 	im.readArguments("REDIS_ARGS")

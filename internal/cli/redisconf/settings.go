@@ -86,11 +86,12 @@ type loader struct {
 	socket     string // as it is given
 	userLines  []directive
 	supervised bool
-	// needsPassword is set where the replaced image does not start without a password.
-	needsPassword bool
-	mountedConf   string   // "", or the file that the image reads in the place of its variables
-	hasPoints     bool     // there was a directive save
-	disabled      []string // commands that no user may send
+	// needsPassword is set where the replaced image does not start without a password, or where ignoresPassword is: the
+	// environment has a password that does not apply.
+	needsPassword, ignoresPassword bool
+	mountedConf                    string   // "", or the file that the image reads in the place of its variables
+	hasPoints                      bool     // there was a directive save
+	disabled                       []string // commands that no user may send
 }
 
 // maxErrors bounds the errors that Load returns. A file with more is probably no redis.conf.
