@@ -190,7 +190,7 @@ func (c *session) clientKill(args [][]byte, out []byte) []byte {
 		return resp.AppendError(out, problem)
 	}
 	var elsewhere int64
-	if len(f.ids) <= maxForeignIDs && slices.ContainsFunc(f.ids, c.srv.isForeign) {
+	if f.reachesOthers() {
 		elsewhere = c.srv.askForClients(killQuestion, args[2:])
 	}
 	found := f.find(c.srv.cfg.Now())

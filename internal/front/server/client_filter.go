@@ -21,6 +21,7 @@ type clientFilter struct {
 	badID  string // the error for an invalid id
 	tests  []clientTest
 	ids    []int64 // of the filters ID
+	byUser bool    // there is a filter USER
 }
 
 // clientTest reports whether a session is selected. field returns a value of its line.
@@ -34,6 +35,14 @@ func (f *clientFilter) find(now time.Time) []*session {
 		}
 		return len(f.tests) > 0 && !f.passes(o.describe(now))
 	})
+}
+
+// reachesOthers reports whether CLIENT KILL concerns other nodes. Users belong to the cluster, and an id names its node.
+func (f *clientFilter) reachesOthers() bool {
+	if len(f.ids) == 0 {
+		return f.byUser
+	}
+	return len(f.ids) <= maxForeignIDs && slices.ContainsFunc(f.ids, f.srv.isForeign)
 }
 
 // passes reports whether a line of CLIENT LIST passes all tests.
@@ -82,6 +91,7 @@ func (f *clientFilter) parse(words [][]byte) (problem string) {
 				return problem
 			}
 		}
+		f.byUser = f.byUser || name == "user" && !negated
 		f.tests = append(f.tests, func(field func(string) string) bool { return test(field) != negated })
 		words = words[1+used:]
 	}

@@ -14,7 +14,8 @@ import (
 
 // Behind one address, programs expect CLIENT LIST to show all clients: BullMQ finds its workers by their names. So from
 // format.ClusterClients on, it adds the named clients of the other nodes. The high bits of an id tell its node,
-// so CLIENT KILL ID and CLIENT UNBLOCK reach it there. Other filters and TRACKING ... REDIRECT stay local.
+// so CLIENT KILL ID and CLIENT UNBLOCK reach it there. CLIENT KILL USER reaches all nodes.
+// Other filters and TRACKING ... REDIRECT stay local.
 
 const (
 	// The low countBits of an id count the connections of a node. Ids stay below 2⁵³, so that JavaScript and Lua hold them exactly.
@@ -133,8 +134,14 @@ func (s *Server) answerForClients(question string, values []resp.Value) (n int64
 	if f.parse(args) != "" || s.idBase.Load() == 0 {
 		return 0
 	}
+	var candidates []*session
+	if len(f.ids) == 0 && f.byUser {
+		candidates = s.all()
+	}
 	for _, id := range f.ids {
-		c := cmp.Or(s.sessionOf(id), s.sessionOf(s.shortID(id)))
+		candidates = append(candidates, cmp.Or(s.sessionOf(id), s.sessionOf(s.shortID(id))))
+	}
+	for _, c := range candidates {
 		if c != nil && !c.killed.Load() && f.passes(s.describeForOthers(c, s.cfg.Now())) {
 			c.kill()
 			n++

@@ -73,3 +73,24 @@ func TestAnIDReachesItsNode(t *testing.T) {
 	waitFor(t, func() bool { return len(peer.all()) == 0 })
 	c.want(`"PONG"`, "PING")
 }
+
+// After a stolen password, one CLIENT KILL USER ends the sessions of the thief at all nodes.
+func TestKillingAUserReachesAllNodes(t *testing.T) {
+	ownNode := newFakeNode(t, 1)
+	peer := newTestServer(t, Config{}, newFakeNode(t, 1))
+	ownNode.peer = peer.Server
+	own := newTestServer(t, Config{}, ownNode)
+	own.SetMember(1, 2)
+	peer.SetMember(2, 2)
+	c, bystander := own.dial(), peer.dial()
+	c.set("app", "on nopass +@all")
+	bystander.set("app", "on nopass +@all")
+	thieves := []*client{own.as("app"), peer.as("app"), peer.as("app")}
+	c.want("(integer) 0", "CLIENT", "KILL", "USER", "app", "TYPE", "pubsub")
+	c.want("(integer) 3", "CLIENT", "KILL", "USER", "app")
+	for _, thief := range thieves {
+		thief.closed()
+	}
+	c.want("(integer) 0", "CLIENT", "KILL", "NOT-USER", "app")
+	bystander.want(`"PONG"`, "PING")
+}

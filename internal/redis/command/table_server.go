@@ -101,7 +101,7 @@ var clientSubcommands = []*eval.Spec{
 		Arguments: clientFilters(clientTypeArg),
 	},
 	{
-		Name: "kill", Summary: "Closes connections of this node, or of any node by their ids.", Since: "2.4.0",
+		Name: "kill", Summary: "Closes connections of this node, or of any node by their ids or their user.", Since: "2.4.0",
 		Complexity: "O(N) where N is the number of connections.",
 		Arity:      -3, Flags: operator, Categories: eval.ConnectionCategory,
 		Arguments: []eval.Argument{{Name: "filter", Type: "oneof", Arguments: []eval.Argument{
