@@ -3,11 +3,13 @@ package node
 import (
 	"strconv"
 
+	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/core/driver"
 	"github.com/quorddb/quord/internal/front/httpd"
 	"github.com/quorddb/quord/internal/front/latency"
 	"github.com/quorddb/quord/internal/front/server"
+	"github.com/quorddb/quord/internal/serving/layouts"
 )
 
 func (n *Node) consoleConfig() httpd.Config {
@@ -23,7 +25,13 @@ func (n *Node) consoleConfig() httpd.Config {
 func (n *Node) coreMetrics(e httpd.Emitter) {
 	var f core.Metrics
 	var schedule driver.Schedule
-	if n.worker.doUnlessStuck(n.ctx, func(c *core.Core) { f, schedule = c.Metrics(), n.worker.driver.Schedule() }) != nil {
+	var named []slot.Keyspace
+	if n.worker.doUnlessStuck(n.ctx, func(c *core.Core) {
+		f, schedule = c.Metrics(), n.worker.driver.Schedule()
+		if r := c.Membership().Registry(); r != nil {
+			named = layouts.Ruled(r)
+		}
+	}) != nil {
 		return
 	}
 	e.Gauge("quord_tablets_led", "Tablets that this node leads.", float64(f.Leads))
@@ -44,7 +52,7 @@ func (n *Node) coreMetrics(e httpd.Emitter) {
 	e.Counter("quord_writes_short_of_replicas_total", "Writes that stand on fewer replicas than their clients wanted.", float64(f.ShortWrites))
 	e.Counter("quord_log_entries_total", "Log entries of the tablets that this node leads.", float64(f.LogEntries))
 	e.Gauge("quord_log_kept_bytes", "About the size of the logs that large tablets keep on this node for replicas that are behind.", float64(f.KeptLog))
-	transactionMetrics(e, &f)
+	transactionMetrics(e, &f, n.cfg.MetricsAuth, named)
 	keyspaceMetrics(e, &f)
 	keysRead(e, "replica", f.KeysRead)
 	e.Gauge("quord_snapshots_sending", "Snapshots that this node is sending.", float64(f.Sending))
