@@ -27,6 +27,7 @@ const (
 )
 
 func main() {
+	hideSecretArgs()
 	abortOnCrash()
 	useLocalZone()
 	a := app{in: os.Stdin, out: os.Stdout, err: os.Stderr, environ: os.Environ(), open: openNode, atShell: typedAtShell()}
