@@ -54,7 +54,7 @@ func (c Clients) identify(conn *Conn, state tls.ConnectionState) {
 	}
 }
 
-// Named is what a verified certificate says about the user of its client.
+// Named holds the names of users in the verified certificate of a client.
 type Named struct {
 	// Wanted is set if the client has a certificate, and the node takes users from certificates.
 	Wanted bool
