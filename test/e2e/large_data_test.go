@@ -246,13 +246,14 @@ func (d largeData) keepWriting(ctx context.Context, t *testing.T, db *redis.Clie
 	return stop
 }
 
-// send executes lists of commands in pipelines. None may fail.
+// send executes lists of commands, none of which may fail. Each pipeline has one key, because the coordinator would execute a mixed one as a
+// single request, which may take longer than the timeout.
 func send(ctx context.Context, t *testing.T, db *redis.Client, lists ...[][]any) {
 	t.Helper()
-	for some := range slices.Chunk(slices.Concat(lists...), 500) {
-		p := db.WithTimeout(2 * time.Minute).Pipeline()
-		for _, command := range some {
-			p.Do(ctx, command...)
+	for rest := slices.Concat(lists...); len(rest) > 0; {
+		p, key := db.WithTimeout(2*time.Minute).Pipeline(), rest[0][1]
+		for ; len(rest) > 0 && rest[0][1] == key && p.Len() < 500; rest = rest[1:] {
+			p.Do(ctx, rest[0]...)
 		}
 		replies, _ := p.Exec(ctx) // each reply has its error
 		for _, reply := range replies {
