@@ -31,7 +31,7 @@ func (a *app) serve() *cobra.Command {
 		Use:   "serve",
 		Short: "Run a node until SIGTERM or SIGINT",
 		Long: "Run a node until SIGTERM or SIGINT.\n\n" +
-			"--init and --join together let all nodes share one command line: they create a cluster when a majority of the list is\n" +
+			"--init and --join together let all nodes share one command line: they create a cluster when all nodes of the list are\n" +
 			"up and none has one, and join it otherwise. A node that is not in the list only joins.\n\n" +
 			"Every flag is also an environment variable (QUORD_PEER_ADDR for --peer-addr) and a key of the YAML file that\n" +
 			"--config names; a flag goes before the environment, the environment before the file.\n\n" +

@@ -150,7 +150,7 @@ func (c *Core) expireJoinToken() {
 	}
 }
 
-// createCluster writes the cluster for which a majority has voted.
+// createCluster writes the cluster for which all listed nodes have voted.
 func (c *Core) createCluster() {
 	w, err := c.cfg.NewCluster(c.cfg.Bootstrap.Init(), c.now.Wall)
 	if err != nil {

@@ -297,7 +297,7 @@ func TestOneCluster(t *testing.T) {
 }
 
 // A node that lost its disk starts with the same command line. Once all nodes have joined, there is never a second
-// cluster while fewer than a majority have lost their disks since they joined.
+// cluster while one of them keeps its disk.
 func TestLostDisks(t *testing.T) {
 	for seed := range uint64(*runs) {
 		m := newModel(seed, 3+int(seed%3))
@@ -315,7 +315,7 @@ func TestLostDisks(t *testing.T) {
 						without++
 					}
 				}
-				return without <= (len(m.nodes)-1)/2
+				return without < len(m.nodes)
 			})
 		}
 		if !m.heal() {

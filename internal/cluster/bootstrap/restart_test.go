@@ -1,6 +1,7 @@
 package bootstrap
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/quorddb/quord/internal/base/ident"
@@ -25,5 +26,35 @@ func TestAVoteOutlivesARestart(t *testing.T) {
 	cfg.Boot++
 	if second := ask(New(cfg), 1); second != (Vote{}) {
 		t.Errorf("the restarted node votes a second time, for %s", second.Addr)
+	}
+}
+
+// Two of three nodes restart first, without their volumes. A cluster of their own would acknowledge writes beside the data of the third.
+func TestEmptyNodesWaitForAllOthers(t *testing.T) {
+	m := newModel(1, 3)
+	if !m.heal() {
+		m.fail(t, 1, "not all nodes are in one cluster")
+	}
+	for _, c := range m.nodes {
+		m.stop(c)
+	}
+	empty, kept := m.nodes[:2], m.nodes[2]
+	for _, c := range empty {
+		c.format()
+		m.start(c)
+	}
+	for range 3000 {
+		m.step()
+	}
+	for _, c := range empty {
+		if c.voter == nil {
+			t.Fatal("the empty nodes have created a second cluster")
+		}
+		if why := c.voter.Waiting(); !strings.Contains(why, "start "+kept.addr+", or") {
+			t.Errorf("a node waits because %s", why)
+		}
+	}
+	if !m.heal() {
+		m.fail(t, 1, "the empty nodes have not joined the third")
 	}
 }

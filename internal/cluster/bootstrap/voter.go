@@ -13,7 +13,7 @@ import (
 const (
 	// sayEvery is how often a node repeats its state: a message may be lost.
 	sayEvery = 500 * time.Millisecond
-	// askFor is how long a candidate waits for a majority before it gives its ballot up.
+	// askFor is how long a candidate waits for the votes before it gives its ballot up.
 	askFor = 2 * time.Second
 	// pauseAfter is how long the first node of the list waits before it asks again. Each later node waits that much
 	// longer, so that candidates that are not connected to each other do not ask in step for ever.
@@ -49,7 +49,7 @@ type State struct {
 	Ballot Ballot
 	// Asks: the sender asks for votes for Ballot.
 	Asks bool
-	// Able: the sender may create the cluster and is connected to a majority that could vote for it.
+	// Able: the sender may create the cluster and is connected to all other nodes of the list, which could vote for it.
 	Able bool
 	// Vote is the ballot that has the sender's vote.
 	Vote Ballot
@@ -72,10 +72,9 @@ type Config struct {
 
 // Voter is the state of one node until it is in its first cluster.
 type Voter struct {
-	cfg      Config
-	list     []string
-	seat     int
-	majority int
+	cfg  Config
+	list []string
+	seat int
 
 	ballot  Ballot
 	asks    bool
@@ -85,7 +84,7 @@ type Voter struct {
 	storing Vote          // a vote that is being written to disk
 	exists  bool          // a cluster exists, though none of its members may be connected
 	closed  []string      // addresses of nodes that refuse this node's join token
-	creates bool          // it has a majority and must create the cluster: the decision is final
+	creates bool          // it has all votes and must create the cluster: the decision is final
 
 	peers map[ident.NodeID]*peer
 
@@ -107,7 +106,6 @@ func New(cfg Config) *Voter {
 		peers:  map[ident.NodeID]*peer{},
 	}
 	v.seat = slices.Index(v.list, cfg.Own)
-	v.majority = len(v.list)/2 + 1
 	return v
 }
 
@@ -151,22 +149,25 @@ func (v *Voter) counts(p *peer) bool {
 	return s != nil && !p.inCluster && s.Seat != v.seat && s.Seat < len(v.list) && slices.Equal(s.List, v.list)
 }
 
-// seats counts the seats, this node's included, of the nodes that ok accepts. Two nodes that claim one seat count once.
-func (v *Voter) seats(ok func(*peer) bool) int {
+// lacking returns the addresses of the other seats that have no connected node which ok accepts.
+func (v *Voter) lacking(ok func(*State) bool) (addrs []string) {
 	taken := map[int]bool{v.seat: true}
 	for _, p := range v.peers {
-		if v.counts(p) && ok(p) {
+		if v.counts(p) && ok(p.state) {
 			taken[p.state.Seat] = true
 		}
 	}
-	return len(taken)
+	for seat, addr := range v.list {
+		if !taken[seat] {
+			addrs = append(addrs, addr)
+		}
+	}
+	return addrs
 }
 
-// able reports whether this node may ask for votes: a majority of the list is up, in no cluster, and free to vote for
-// it.
+// able reports whether this node may ask for votes: all nodes of the list are up, in no cluster, and free to vote for it.
 func (v *Voter) able() bool {
-	return v.cfg.Creates && v.free() &&
-		v.seats(func(p *peer) bool { return p.state.Vote == Ballot{} || p.state.Vote.Node == v.cfg.Self }) >= v.majority
+	return v.cfg.Creates && v.free() && v.lacking(func(s *State) bool { return s.Vote == Ballot{} || s.Vote.Node == v.cfg.Self }) == nil
 }
 
 // free reports whether this node may vote, for itself or for another one.
@@ -203,7 +204,7 @@ func (v *Voter) Step(now time.Duration) {
 	earlier := v.first(func(s *State) bool { return s.Able || s.Asks })
 	gives := earlier != nil && earlier.Seat < v.seat
 	switch {
-	case v.asks && able && v.seats(func(p *peer) bool { return p.state.Vote == v.ballot }) >= v.majority:
+	case v.asks && able && v.lacking(func(s *State) bool { return s.Vote == v.ballot }) == nil:
 		v.creates = true
 		return
 	case v.asks && (!able || gives && earlier.Asks || now >= v.since+askFor):
@@ -270,7 +271,10 @@ func (v *Voter) Waiting() string {
 			"It may have done so: start it again. Only when its disk is lost for good, start this node with a new data directory",
 			c.Node.Short(), c.Addr)
 	}
-	up := v.seats(func(*peer) bool { return true })
-	return fmt.Sprintf("%d of the %d nodes of --join are up, and none of them has a cluster; a new one is created when %d are up, "+
-		"by one that was started with --init", up, len(v.list), v.majority)
+	if absent := v.lacking(func(*State) bool { return true }); absent != nil {
+		return fmt.Sprintf("%d of the %d nodes of --join are up, and none of them has a cluster. A new one is created only when all are up, "+
+			"because an absent node may have one: start %s, or give all nodes a --join without the nodes that never had data",
+			len(v.list)-len(absent), len(v.list), strings.Join(absent, ", "))
+	}
+	return "all nodes of --join are up, and none of them has a cluster. One that was started with --init is to create it"
 }

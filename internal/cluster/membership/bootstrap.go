@@ -115,7 +115,7 @@ func (m *Membership) Created() {
 	m.setRegistry(reg)
 	m.enter(false)
 	s := reg.Settings()
-	m.log.Info("created a new cluster, with the votes of a majority of --join", "cluster", reg.Cluster(),
+	m.log.Info("created a new cluster, with the votes of all nodes of --join", "cluster", reg.Cluster(),
 		"replicas", s.Replicas, "tablets", s.Tablets)
 }
 

@@ -48,8 +48,8 @@ type Serve struct {
 	HTTPAddr string
 	// Advertise is the host that this node announces to others instead of the hosts above; "" announces those.
 	Advertise string
-	// Init creates a new cluster if Dir is empty. Together with Join, it does so only if a majority of the listed
-	// nodes, including this one, is up and none of them belongs to a cluster. Then one of them creates the cluster and
+	// Init creates a new cluster if Dir is empty. Together with Join, it does so only if all listed
+	// nodes, including this one, are up and none of them belongs to a cluster. Then one of them creates the cluster and
 	// the others join. A node that is not listed only joins.
 	Init bool
 	// Join lists peer addresses of members, host:port. It may contain this node's own address.

@@ -101,7 +101,7 @@ var settings = []setting{
 	{key: "unixsocketperm", kind: "MODE", unset: "by the umask", usage: "permissions of unixsocket", set: setUnixSocketPerm},
 	{key: "advertise", kind: "HOST", unset: "the listen hosts", usage: "host that is announced to clients and other nodes", set: setAdvertise},
 	{
-		key: "init", kind: "bool", def: "false", usage: "make a new cluster in an empty directory; with --join only if a majority of the listed nodes is up and none has a cluster",
+		key: "init", kind: "bool", def: "false", usage: "make a new cluster in an empty directory; with --join only if all listed nodes are up and none has a cluster",
 		set: func(s *Serve, v string) error { return setBool(&s.Init, v) },
 	},
 	{key: "join", kind: "HOST:PORT,...", unset: "none", usage: "peer addresses of members; may include that of this node", set: setJoin},

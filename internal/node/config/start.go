@@ -15,7 +15,7 @@ const (
 	// Create creates a new cluster.
 	Create
 	// Join joins the cluster of the addresses in --join, and waits until one of them responds. Together with --init,
-	// these nodes create a cluster if a majority of them is up and none belongs to one.
+	// these nodes create a cluster if all of them are up and none belongs to one.
 	Join
 )
 
