@@ -329,8 +329,8 @@ func searchDropsDocuments(t *testing.T, s searchCluster) {
 		FT.DROPINDEX hashes DD => Unknown Index name
 		FT.DROPINDEX documents DD => OK
 		FT._LIST => []
-		EXISTS a:string b:json c:hash [a]*hash a:json => 5
-		DBSIZE => 5
+		EXISTS a:unfit a:string b:json c:hash [a]*hash a:json => 6
+		DBSIZE => 6
 		SELECT 1 => OK
 		DBSIZE => 1`)
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/command/memview"
 )
 
-// Redis OM lists its documents by their type, and FT.DROPINDEX with DD finds them so. A script in an older format finds none, as it does
+// Redis OM lists its documents by their type. A script in an older format finds none, as it does
 // on the nodes of that release.
 func TestScanFindsTheTypesOfModules(t *testing.T) {
 	for name, key := range map[string]string{"ReJSON-RL": "document", "rejson-rl": "document", "MBbloom--": "filter", "HASH": "hash"} {

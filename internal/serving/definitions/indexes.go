@@ -2,13 +2,9 @@ package definitions
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/quorddb/quord/internal/redis/command"
-	"github.com/quorddb/quord/internal/redis/eval"
-	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
-	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/redis/search/catalog"
 	"github.com/quorddb/quord/internal/redis/search/schema"
 	"github.com/quorddb/quord/internal/serving/allkeys"
@@ -51,12 +47,14 @@ func DropWithDocuments(c *fanout.Client, args [][]byte, allow func(*schema.Index
 	if err != nil {
 		return nil, err
 	}
-	deleted, err := deleteDocuments(*c, d, x)
-	if err == nil {
+	first := *c
+	first.Database, first.Shard = 0, nil
+	documents := drop{client: &first, definition: d}
+	if err = documents.run(); err == nil {
 		reply, err = ChangeIndexes(c, [][]byte{args[0], []byte(x.Name)})
 	}
-	if err != nil && deleted > 0 {
-		err = fmt.Errorf("%s %d documents are deleted, and the index may still exist: %w", request.Unknown.Word(), deleted, err)
+	if err != nil && documents.deleted > 0 {
+		err = fmt.Errorf("%s %d documents are deleted, and the index may still exist: %w", request.Unknown.Word(), documents.deleted, err)
 	}
 	return reply, err
 }
@@ -80,62 +78,4 @@ func checkUnchanged(h fanout.Host, d *catalog.Definition) error {
 		return fanout.Refusal("ERR the definition of the index has changed meanwhile")
 	}
 	return err
-}
-
-// deletedAtOnce is about the number of documents that one command deletes.
-const deletedAtOnce = 256
-
-var globEscapes = strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`)
-
-// deleteDocuments deletes the keys of database 0 that match the index's prefixes, type and FILTER. It stops if the definition changes.
-func deleteDocuments(c fanout.Client, d *catalog.Definition, x *schema.Index) (deleted int64, err error) {
-	c.Database, c.Shard = 0, nil
-	if x.Filter != nil {
-		f := filteredDrop{client: &c, definition: d}
-		err = f.run()
-		return f.deleted, err
-	}
-	o := eval.ScanOptions{Count: deletedAtOnce, Type: []byte(record.Hash.String())}
-	if x.On == schema.JSON {
-		o.Type = []byte(record.JSON.String())
-	}
-	if pattern := globEscapes.Replace(x.Prefixes[0]) + "*"; len(x.Prefixes) == 1 && len(pattern) <= eval.MaxPattern {
-		o.Match = []byte(pattern)
-	}
-	for {
-		next, keys, err := allkeys.Scan(&c, o)
-		if err != nil {
-			return deleted, err
-		}
-		if err := checkUnchanged(c.Host, d); err != nil {
-			return deleted, err
-		}
-		n, err := unlinkDocuments(&c, x, keys.Bulks)
-		deleted += n
-		switch {
-		case err != nil || next == 0:
-			return deleted, err
-		case c.Gone():
-			return deleted, fanout.ErrGone
-		}
-		o.Cursor = next
-	}
-}
-
-// unlinkDocuments deletes the keys in bulks that have a prefix of the index. It goes through the coordinator, because the keys may be
-// moving.
-func unlinkDocuments(c *fanout.Client, x *schema.Index, bulks []byte) (deleted int64, err error) {
-	args := [][]byte{[]byte("unlink")}
-	for len(bulks) > 0 {
-		var key []byte
-		if key, bulks, _ = resp.BulkAt(bulks); x.Holds(key) { // a tablet has encoded them, so they are well-formed
-			args = append(args, key)
-		}
-	}
-	if len(args) == 1 {
-		return 0, nil
-	}
-	cmd := request.NewCommand(args...)
-	cmd.Attempt = c.Attempt
-	return fanout.Parse(fanout.AskCoordinator(c.Host, cmd), command.ParseInteger)
 }

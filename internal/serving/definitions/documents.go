@@ -14,11 +14,14 @@ import (
 	"github.com/quorddb/quord/internal/serving/watching"
 )
 
-// FT.DROPINDEX with DD must spare the keys that the index's FILTER rejects, even if a client has changed them a moment ago. No log entry
-// evaluates a FILTER. So each round searches for some documents, watches them, searches for them again, and deletes them by transactions.
+// FT.DROPINDEX with DD must spare the keys that the index cannot take or that its FILTER rejects, even if a client has changed them a moment
+// ago. No log entry reads an index. So DD searches for some documents, and each round watches them, searches for them again, and deletes them
+// by transactions.
 
 const (
-	// transactionsInRound is the number of the transactions that share two searches.
+	// deletedAtOnce is the most documents that one transaction deletes.
+	deletedAtOnce = 256
+	// transactionsInRound is the number of the transactions that share a search.
 	transactionsInRound = 16
 	// maxIdleRounds is the number of consecutive rounds without a deletion after which DD gives up.
 	maxIdleRounds = 32
@@ -28,42 +31,58 @@ const (
 	maxFound = 1 << 16
 )
 
-// filteredDrop deletes the documents of an index with a FILTER.
-type filteredDrop struct {
+// drop deletes the documents of an index. It stops if the definition changes.
+type drop struct {
 	client     *fanout.Client
 	definition *catalog.Definition
 	known      gather.Known
 	deleted    int64
 }
 
-func (f *filteredDrop) run() error {
-	for idle := 0; idle < maxIdleRounds; idle++ {
-		before := f.deleted
-		done, err := f.round(max(deletedAtOnce>>idle, 1)) // smaller transactions meet fewer writes
-		switch {
-		case done || err != nil:
+func (f *drop) run() error {
+	for {
+		most := max(min(transactionsInRound*deletedAtOnce, maxFound/f.client.Slots().Len()), deletedAtOnce)
+		keys, err := f.search(most, nil)
+		if err != nil {
 			return err
-		case f.client.Gone():
-			return fanout.ErrGone
-		case f.deleted > before:
-			idle = -1
+		}
+		last := len(keys) < most
+		if err := f.deleteAll(keys); err != nil || last {
+			return err
 		}
 	}
-	return fanout.Refusal("TRYAGAIN the documents of the index keep changing")
 }
 
-// round deletes some documents, so many in each transaction. done tells that it has found and handled all.
-func (f *filteredDrop) round(atOnce int) (done bool, err error) {
-	most := max(min(transactionsInRound*atOnce, maxFound/f.client.Slots().Len()), atOnce)
-	keys, err := f.search(most, nil)
-	if err != nil {
-		return false, err
+// deleteAll deletes each of some keys once, unless it has ceased to be a document. So a client that writes it again cannot prolong the work.
+func (f *drop) deleteAll(keys [][]byte) error {
+	atOnce := deletedAtOnce
+	for idle := 0; len(keys) > 0; atOnce = max(atOnce/2, 1) { // smaller transactions meet fewer writes
+		switch {
+		case f.client.Gone():
+			return fanout.ErrGone
+		case idle == maxIdleRounds:
+			return fanout.Refusal("TRYAGAIN the documents of the index keep changing")
+		}
+		n := min(len(keys), transactionsInRound*atOnce)
+		changed, err := f.round(keys[:n], atOnce)
+		if err != nil {
+			return err
+		}
+		if idle++; len(changed) < n {
+			idle = 0
+		}
+		keys = slices.Concat(keys[n:], changed)
 	}
+	return nil
+}
+
+// round deletes the documents among some keys, so many in each transaction. It returns the keys of the transactions that have met a write.
+func (f *drop) round(keys [][]byte, atOnce int) (changed [][]byte, err error) {
 	groups := slices.Collect(slices.Chunk(keys, atOnce))
 	watched := make([]watching.Keys, len(groups))
 	for i, group := range groups {
 		if err := watched[i].Add(f.client, group, func([]byte) error { return nil }); err != nil {
-			return false, err
+			return nil, err
 		}
 	}
 	confirmed, err := f.search(len(keys), keys)
@@ -71,25 +90,27 @@ func (f *filteredDrop) round(atOnce int) (done bool, err error) {
 		err = checkUnchanged(f.client.Host, f.definition)
 	}
 	if err != nil {
-		return false, err
+		return nil, err
 	}
 	passes := map[string]bool{}
 	for _, key := range confirmed {
 		passes[string(key)] = true
 	}
-	done = len(keys) < most
 	for i, group := range groups {
-		committed, err := f.unlink(slices.DeleteFunc(group, func(key []byte) bool { return !passes[string(key)] }), &watched[i])
+		group = slices.DeleteFunc(group, func(key []byte) bool { return !passes[string(key)] })
+		committed, err := f.unlink(group, &watched[i])
 		if err != nil {
-			return false, err
+			return nil, err
 		}
-		done = done && committed
+		if !committed {
+			changed = append(changed, group...)
+		}
 	}
-	return done, nil
+	return changed, nil
 }
 
 // search returns the keys of the first documents. If among has keys, it looks only for these.
-func (f *filteredDrop) search(most int, among [][]byte) ([][]byte, error) {
+func (f *drop) search(most int, among [][]byte) ([][]byte, error) {
 	var args [][]byte
 	for _, word := range []string{"ft.search", f.definition.Name, "*", "nocontent", "limit", "0", strconv.Itoa(most)} {
 		args = append(args, []byte(word))
@@ -108,7 +129,7 @@ func (f *filteredDrop) search(most int, among [][]byte) ([][]byte, error) {
 }
 
 // unlink deletes some keys, unless a watched one has changed.
-func (f *filteredDrop) unlink(keys [][]byte, watched *watching.Keys) (committed bool, err error) {
+func (f *drop) unlink(keys [][]byte, watched *watching.Keys) (committed bool, err error) {
 	if len(keys) == 0 {
 		return true, nil
 	}
