@@ -44,7 +44,10 @@ func TestAClusterRaisesItsFormatByItself(t *testing.T) {
 	restartAll(today)
 	quord(t, c, n, "set", "raise-after", "20s")
 	await("the end of the time", func(r *admin.Raise) bool { return r.LeftMillis == 0 && r.Archiver != "" })
-	t.Log(quord(t, c, n, "set", "raise-after", "1h"))
+	if _, cost, _, err := c.Quord(t.Context(), n, "set", "raise-after", "10s", "--dry-run"); !strings.Contains(string(cost), "this cannot be undone") {
+		t.Errorf("a time that has passed is set without a warning: %s, %v", cost, err)
+	}
+	quord(t, c, n, "set", "raise-after", "1h")
 	restartAll(old)
 	restartAll(today)
 	if r := await("the plan", func(*admin.Raise) bool { return true }); r.KnownMillis >= 20_000 {
