@@ -49,7 +49,7 @@ func memoryFor(size int) int {
 }
 
 // errNoPart means that the cluster lacks the earlier parts of a key: they were flushed or evicted, or its last command was sent twice.
-var errNoPart = errors.New("its earlier parts are gone, so the key stays as it was; does the cluster flush or evict keys?")
+var errNoPart = errors.New("its earlier parts are gone; does the cluster flush or evict keys?")
 
 // storeAll stores the keys, scripts and libraries from r.done on. The cluster records how far it has come.
 func (r *restoring) storeAll(ctx context.Context, keys int64) (err error) {

@@ -179,8 +179,8 @@ func isNearlyEmpty(value string) bool {
 
 // addBitmap adds the commands that store a part of a Bitmap.
 func (w *Writer) addBitmap(k *Key) {
-	w.checkStaged(k)
 	w.send(k, "MULTI")
+	w.checkStaged(k)
 	switch {
 	case !k.More:
 		w.send(k, "DEL", k.Name)

@@ -2,6 +2,7 @@ package keycopy
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -16,9 +17,13 @@ type staging struct {
 	key, name string
 	// mayEmpty is set if the value may be absent between two parts, because fields of a hash have expired.
 	mayEmpty bool
+	// expires is set if the value or some of its fields have an expiry.
+	expires bool
 	// failed is set if the key has to stay as it is. vanished is set if the value has expired or was evicted before its last part.
 	failed, vanished bool
 }
+
+var errEvicted = errors.New("the target has evicted or deleted its first parts")
 
 // staged returns a key or a part with the name under which it is written. several tells that k alone takes several transactions.
 func (w *Writer) staged(k *Key, several bool) *Key {
@@ -29,12 +34,14 @@ func (w *Writer) staged(k *Key, several bool) *Key {
 	if w.open == nil || w.open.key != k.Name {
 		return k
 	}
+	w.open.expires = w.open.expires || k.ExpiresAt != 0 || len(k.FieldExpiresAt) > 0
 	renamed := *k
 	renamed.Name, renamed.staging = w.open.name, w.open
 	return &renamed
 }
 
-// checkStaged adds a question before a further part. Without it, a value that the server has evicted would begin again with this part.
+// checkStaged adds a question before a further part, within its transaction if it has one. Without it, a value that the server has evicted
+// would begin again with this part.
 func (w *Writer) checkStaged(k *Key) {
 	s := k.staging
 	if s == nil {
@@ -44,6 +51,26 @@ func (w *Writer) checkStaged(k *Key) {
 		w.send(k, "EXISTS", k.Name)
 	}
 	s.mayEmpty = s.mayEmpty || len(k.FieldExpiresAt) > 0
+}
+
+// noteVanished reads the answers to checkStaged.
+func (w *Writer) noteVanished(replies []any) {
+	var queued *staging // its question is the first command of the current transaction
+	for i, reply := range replies {
+		switch s := w.owners[i].staging; w.commands[i][0] {
+		case "EXISTS":
+			if n, answered := reply.(int64); !answered {
+				queued = s
+			} else if n == 0 {
+				s.vanished = true
+			}
+		case "EXEC":
+			if all, _ := reply.([]any); queued != nil && len(all) > 0 && all[0] == int64(0) {
+				queued.vanished = true
+			}
+			queued = nil
+		}
+	}
 }
 
 // End tells that the latest key has got all its parts. The next Flush then replaces the key. Without End, the parts of a key whose first one
@@ -90,12 +117,17 @@ func (w *Writer) replace(ctx context.Context) error {
 		return nil
 	}
 	var commands [][]any
-	var of []*staging
+	var of, evicted []*staging
 	var names []string
 	for _, s := range w.ended {
 		switch {
 		case s.failed:
 			commands = append(commands, []any{"DEL", s.name})
+		case w.KeepsEarlier && !s.expires && s.vanished:
+			s.failed = true
+			commands, evicted = append(commands, []any{"DEL", s.name}), append(evicted, s)
+		case w.KeepsEarlier && !s.expires:
+			commands = append(commands, []any{"RENAME", s.name, s.key})
 		case s.vanished:
 			commands = append(commands, []any{"DEL", s.name}, []any{"DEL", s.key})
 		default: // if the value has expired, RENAME fails, and the earlier value must not stay
@@ -106,7 +138,11 @@ func (w *Writer) replace(ctx context.Context) error {
 	replies, err := w.Ask(ctx, w.database, commands)
 	for i := 0; i < len(replies) && err == nil; i++ {
 		switch s, refusal := of[i], problem(replies[i]); {
-		case refusal == nil || s.failed || isGone(refusal):
+		case refusal == nil || s.failed:
+		case isGone(refusal):
+			if w.KeepsEarlier && !s.expires {
+				evicted = append(evicted, s)
+			}
 		case isRefusal(refusal):
 			s.failed = true
 			if err = w.remove(ctx, s.name); err == nil {
@@ -115,6 +151,9 @@ func (w *Writer) replace(ctx context.Context) error {
 		default:
 			err = fmt.Errorf("store key %q: %w", s.key, refusal)
 		}
+	}
+	for i := 0; i < len(evicted) && err == nil; i++ {
+		err = w.refuse(ctx, evicted[i].key, errEvicted, true)
 	}
 	if err != nil || w.Gone == nil {
 		return err

@@ -24,7 +24,7 @@ type Writer struct {
 	InPlace func(name string) bool
 	// LostMessages, if not nil, is called for a stream that is stored without some messages of its idempotent producers, maybe several times.
 	LostMessages func(database int, name string, reason error)
-	// NoPXAT is for servers before Redis 6.2, whose SET lacks that option.
+	// NoPXAT is for servers before Redis 6.2, whose SET lacks that option. Their XADD also lacks NOMKSTREAM.
 	NoPXAT bool
 
 	written  []string // names of the keys that Before does not know yet
@@ -191,11 +191,9 @@ func (w *Writer) sendCommands(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	w.noteVanished(replies)
 	for i := 0; i < len(replies); i++ {
 		name, staged := w.owners[i].name, w.owners[i].staging
-		if w.commands[i][0] == "EXISTS" && replies[i] == int64(0) { // see checkStaged
-			staged.vanished = true
-		}
 		err := problem(replies[i])
 		if err == nil || staged != nil && staged.vanished && isRefusal(err) {
 			continue
@@ -279,7 +277,6 @@ func (w *Writer) send(k *Key, command ...any) {
 
 // add adds the commands that store a key or a part.
 func (w *Writer) add(k *Key) {
-	w.checkStaged(k)
 	w.bytes += len(k.Name)
 	for _, e := range k.Elements {
 		w.bytes += len(e) + wordBytes
@@ -309,11 +306,16 @@ func (w *Writer) add(k *Key) {
 		}
 		return
 	case Stream, Filter:
+		w.checkStaged(k)
 		if !k.More {
 			w.send(k, "DEL", k.Name)
 		}
-		for _, words := range k.Build {
-			w.send(k, k.build(words)...)
+		for i, words := range k.Build {
+			command := k.build(words)
+			if k.staging != nil && words[0] == "XADD" && (k.More || i > 0) && !w.NoPXAT { // an evicted stream must not begin again
+				command = slices.Insert(command, 2, any("NOMKSTREAM"))
+			}
+			w.send(k, command...)
 		}
 		if k.ExpiresAt > 0 {
 			w.send(k, "PEXPIREAT", k.Name, k.ExpiresAt)
@@ -321,6 +323,7 @@ func (w *Writer) add(k *Key) {
 		return
 	}
 	w.send(k, "MULTI")
+	w.checkStaged(k)
 	if !k.More {
 		w.send(k, "DEL", k.Name)
 	}

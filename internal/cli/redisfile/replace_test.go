@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -82,6 +83,47 @@ func TestAKeyIsReplacedWhole(t *testing.T) {
 		})
 		if n := to.must("EXISTS", "k", parts.StagingName("k")); err != nil || n != int64(0) {
 			t.Errorf("%s: %v; after an eviction, the target has %v keys", kind, err, n)
+		}
+	}
+}
+
+// If the target evicts the parts of a file's key, at any command, the key stays as it was and is named.
+func TestAnEvictionKeepsTheEarlierValue(t *testing.T) {
+	from, to := newServer(t), newServer(t)
+	for kind, script := range keysOfParts {
+		from.must("DEL", "k")
+		from.must("EVAL", script, 0)
+		for at, evicted := 1, true; evicted; at++ {
+			to.must("SET", "k", "earlier")
+			var refused []string
+			sent, hit := 0, false
+			w := keycopy.Writer{KeepsEarlier: true, Refused: func(_ context.Context, _ int, name string, _ error) error {
+				refused = append(refused, name)
+				return nil
+			}}
+			w.Ask = func(ctx context.Context, database int, commands [][]any) (replies []any, err error) {
+				for len(commands) > 0 && err == nil { // one command or one transaction at a time
+					n := 1
+					if commands[0][0] == "MULTI" {
+						n += slices.IndexFunc(commands, func(c []any) bool { return c[0] == "EXEC" })
+					}
+					if sent++; sent == at {
+						hit = to.must("DEL", parts.StagingName("k")) == int64(1)
+					}
+					var some []any
+					some, err = to.server.Ask(ctx, database, commands[:n])
+					replies, commands = append(replies, some...), commands[n:]
+				}
+				return replies, err
+			}
+			err := (&keycopy.Reader{Ask: from.in(0)}).Each(t.Context(), func(k *keycopy.Key) error { return w.Write(t.Context(), k) })
+			w.End()
+			err = errors.Join(err, w.Flush(t.Context()))
+			value, _, _ := to.do(t.Context(), 0, "GETRANGE", "k", 0, 9)
+			if err != nil || hit != (value == "earlier") || hit != slices.Equal(refused, []string{"k"}) || to.must("EXISTS", parts.StagingName("k")) != int64(0) {
+				t.Fatalf("%s, evicted before command %d (%t): %v; the key has %.20q, and %q are refused", kind, at, hit, err, value, refused)
+			}
+			evicted = sent > at
 		}
 	}
 }

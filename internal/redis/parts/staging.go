@@ -7,8 +7,9 @@ import (
 )
 
 // A staging name ends with stagingMark and slotLetters letters. maxStagingName is the length of the longest key of a cluster.
+// The mark begins with a control character, so that it completes no prefix: "audit" must not become a key of the ledger "audit:".
 const (
-	stagingMark    = ":quord-staging-"
+	stagingMark    = "\x7fquord-staging-"
 	slotLetters    = 4
 	maxStagingName = 64 << 10
 )

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/quorddb/quord/internal/base/slot"
 )
@@ -20,5 +22,13 @@ func TestAStagingNameHasTheSlotOfItsKey(t *testing.T) {
 		if slot.Of([]byte(name)) != slot.Of([]byte(key)) || name == key || len(name) > maxStagingName || !strings.HasPrefix(name, key[:min(len(key), 60_000)]) {
 			t.Fatalf("the key %.30q has the staging name %.60q", key, name)
 		}
+	}
+}
+
+// In the keyspace "orders:", the parts of the key "orders" would get another slot, be evicted, or be refused by a ledger.
+func TestAStagingNameCompletesNoPrefix(t *testing.T) {
+	name := StagingName("orders")
+	if next := rune(name[len("orders")]); !unicode.IsControl(next) || unicode.IsSpace(next) || next == 0 || !utf8.ValidString(name) {
+		t.Errorf("the staging name is %q", name)
 	}
 }
