@@ -10,10 +10,7 @@ import (
 )
 
 // Keyspace is the body of a parts.KeyspaceItem. Its fields are those of admin.Keyspace.
-type Keyspace = keyspace
-
-// test/surface guards the stored fields under this name, apart from those of admin.Keyspace.
-type keyspace struct {
+type Keyspace struct {
 	Prefix   string `json:"prefix"`
 	DB       int    `json:"db"`
 	Together bool   `json:"together"`
