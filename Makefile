@@ -18,7 +18,7 @@ ARGS ?=
 # depend on real time: they run at the lowest priority while the others wait for elections and timeouts.
 CHECK_STAGES := race-live live differential e2e examples
 CHECK_BESIDE := lint unit race-calm purego
-SOAK_STAGES := copies sizes chaos misses seeds fuzz
+SOAK_STAGES := copies sizes large chaos misses seeds fuzz
 SOAK_BESIDE := worlds power residents
 RELEASE_STAGES := s3 failover regions watched story disks upgrade portable aging packaged systemd podman kubernetes race-live-long mutants
 RELEASE_BESIDE := race-long fixed-worlds arm64 amd64v3 sim footprint cross
@@ -310,6 +310,10 @@ s3: ## encrypted backups to a real S3 server on loopback, a restore, and the arc
 copies: ## DRAWS restores, standbys and imports with drawn limits, targets and interruptions, from fresh seeds
 	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -run DrawnCopies ./e2e -draw $(SEED) -draws $(DRAWS)
 
+.PHONY: large
+large: packages ## backups, archives, standbys, exports and imports of large data, and a directory that has seen a hundred manifests
+	cd test && $(GOTEST) -count 1 -v -timeout $(SOAK_TIMEOUT) -tags soak -run 'MoreDataIsRestored|FullDataIsCopied|AHugeStream|OfAnAgedDirectory' ./e2e
+
 .PHONY: failover
 failover: packages ## six real clients lose their node, by Sentinel and through HAProxy, and go on in time; workers outlive an outage
 	@tools/debian-packages.sh sidekiq=ruby-sidekiq
@@ -325,8 +329,8 @@ disks: packages ## a saturated cluster grows to six nodes, gets a slow disk and 
 	cd test && $(GOTEST) -count 1 -v -timeout $(SOAK_TIMEOUT) -tags soak -run 'GrowingAndShrinking|MainJobOnASlowDisk' ./e2e
 
 .PHONY: story
-story: packages search-libraries ## BullMQ, Celery and Sidekiq work while one node grows to five with 16 tablets, one dies and one leaves; they start on 16; a backlog moves; the libraries of search go on while the cluster grows
-	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak -run 'JobQueues|SearchLibrariesWhileTheClusterGrows' ./e2e
+story: packages search-libraries ## BullMQ, Celery and Sidekiq work while one node grows to five with 16 tablets, one dies and one leaves; they start on 16; a backlog moves; the libraries of search go on while the cluster grows; large data, many workers and a kill under an archive
+	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak -run 'JobQueues|SearchLibrariesWhileTheClusterGrows|SizesCountsAndAgeTogether' ./e2e
 	$(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak -run ALargeBacklogMoves ./internal/core
 
 .PHONY: watched
@@ -415,7 +419,7 @@ worlds: ## WORLDS simulated clusters under faults, with fresh seeds
 
 .PHONY: footprint
 footprint: ## a real node: disk space returns, memory stays within its bound, expiry keeps up
-	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak -run Footprint ./e2e
+	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak -run Footprint -skip OfAnAgedDirectory ./e2e
 
 .PHONY: overload
 overload: packages ## as many writers as --max-clients: none fails, rate and memory hold (smaller: ARGS='-writers 2000')
