@@ -31,6 +31,9 @@ const (
 	AllowedAfter = "a duration from 1s to 365d, such as 7d, or never"
 )
 
+// defaultAfter is DefaultAfter, which each status would otherwise parse.
+var defaultAfter, _ = ParseAfter(DefaultAfter)
+
 // ParseAfter returns the duration in a value of AfterParameter, or 0 for Never.
 func ParseAfter(value string) (time.Duration, error) {
 	if strings.EqualFold(value, Never) {
@@ -73,11 +76,10 @@ type Plan struct {
 // PlanOf returns the plan that a registry holds.
 func PlanOf(r *registry.Registry) (p Plan) {
 	parameters := r.Parameters()
-	after, set := parameters[AfterParameter]
-	if !set {
-		after = DefaultAfter
+	p.After = defaultAfter
+	if after, set := parameters[AfterParameter]; set {
+		p.After, _ = ParseAfter(after) // a value of a later version counts as Never
 	}
-	p.After, _ = ParseAfter(after) // a value of a later version counts as Never
 	common := r.CommonFormat()
 	if p.After == 0 || common <= r.Settings().Format {
 		return p
