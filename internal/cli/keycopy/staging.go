@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"time"
 
 	"github.com/quorddb/quord/internal/redis/parts"
 )
@@ -17,11 +19,14 @@ type staging struct {
 	key, name string
 	// mayEmpty is set if the value may be absent between two parts, because fields of a hash have expired.
 	mayEmpty bool
-	// expires is set if the value or some of its fields have an expiry.
+	// expires is set if the value or one of its fields may expire during the copy.
 	expires bool
 	// failed is set if the key has to stay as it is. vanished is set if the value has expired or was evicted before its last part.
 	failed, vanished bool
 }
+
+// longestCopy allows for the rest of the copy of a key, and for a target whose clock is ahead.
+const longestCopy = 10 * time.Minute
 
 var errEvicted = errors.New("the target has evicted or deleted its first parts")
 
@@ -34,7 +39,8 @@ func (w *Writer) staged(k *Key, several bool) *Key {
 	if w.open == nil || w.open.key != k.Name {
 		return k
 	}
-	w.open.expires = w.open.expires || k.ExpiresAt != 0 || len(k.FieldExpiresAt) > 0
+	soon := func(at int64) bool { return at != 0 && at < time.Now().Add(longestCopy).UnixMilli() }
+	w.open.expires = w.open.expires || soon(k.ExpiresAt) || slices.ContainsFunc(slices.Collect(maps.Values(k.FieldExpiresAt)), soon)
 	renamed := *k
 	renamed.Name, renamed.staging = w.open.name, w.open
 	return &renamed

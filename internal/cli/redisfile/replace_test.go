@@ -93,6 +93,7 @@ func TestAnEvictionKeepsTheEarlierValue(t *testing.T) {
 	for kind, script := range keysOfParts {
 		from.must("DEL", "k")
 		from.must("EVAL", script, 0)
+		from.must("PEXPIREAT", "k", 4_102_444_800_000)
 		for at, evicted := 1, true; evicted; at++ {
 			to.must("SET", "k", "earlier")
 			var refused []string
