@@ -31,7 +31,7 @@ func TestUsersOfRedisAreConfined(t *testing.T) {
 
 // Before the raise, the status names the users who will lose a command. A user with the advised rules loses nothing.
 func TestTheStatusTellsHowAUserKeepsItsCommands(t *testing.T) {
-	tried := [][]string{{"QUORD.BACKUP", "CUT", "1"}, {"QUORD.USERS", "DUMP"}, {"QUORD.TOKEN", "LIST"}, {"QUORD.RING"}, {"GET", "other"}}
+	tried := [][]string{{"QUORD.BACKUP", "CUT", "1"}, {"QUORD.BACKUP", "ARCHIVED", "null"}, {"QUORD.USERS", "DUMP"}, {"QUORD.TOKEN", "LIST"}, {"QUORD.RING"}, {"GET", "other"}}
 	for rules, loses := range map[string]bool{
 		"~app:* +@all -acl -config -sync":            true,
 		"~* +@all -config":                           true,

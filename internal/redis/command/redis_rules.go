@@ -54,7 +54,10 @@ func RulesToKeep(u, confined *acl.User) (rules []string) {
 			switch {
 			case slices.ContainsFunc(confined.Selectors, func(c acl.Selector) bool { return c.Allows(name) }):
 			case name == backupCommand && !s.ReadsAllKeys() && s.AllowsSome(name):
-				rules = append(rules, "(%R~* +"+name+")") // in a selector of its own, the pattern opens no key to other commands
+				wanted := allowing(&s, name)
+				if !slices.ContainsFunc(confined.Selectors, func(c acl.Selector) bool { return allowing(&c, name) == wanted }) {
+					rules = append(rules, "(%R~* "+wanted+")") // in a selector of its own, the pattern opens no key to other commands
+				}
 			case s.Allows(name):
 				names = append(names, "+"+name)
 			}
@@ -66,6 +69,14 @@ func RulesToKeep(u, confined *acl.User) (rules []string) {
 		rules = append(rules, names...)
 	}
 	return rules
+}
+
+// allowing returns the rules that allow a command with the same first arguments as a selector does.
+func allowing(s *acl.Selector, name string) string {
+	if s.Allows(name) {
+		return "+" + name
+	}
+	return strings.Join(slices.DeleteFunc(strings.Fields(s.Commands()), func(rule string) bool { return !strings.HasPrefix(rule, "+"+name+"|") }), " ")
 }
 
 // ConfineAsInRedis returns a user whose rules were written for Redis. A selector that denies an administrative command of Redis then also
