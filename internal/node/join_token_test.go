@@ -282,13 +282,13 @@ func TestManInTheMiddle(t *testing.T) {
 // A member reads and changes all keys. So a local process without the password must not become one.
 func TestAPasswordGuardsThePeerAddressOnLoopback(t *testing.T) {
 	t.Parallel()
-	for _, own := range []bool{true, false} {
+	for _, guard := range []string{"", "CONFIG SET requirepass secret", "ACL SETUSER default -@all +ping"} {
 		first, second := newMachine(t), newMachine(t)
-		if own {
+		if guard == "" {
 			first.start("--password", "secret")
 		} else {
 			first.start()
-			first.client().must("+OK", "CONFIG", "SET", "requirepass", "secret")
+			first.client().must("+OK", strings.Fields(guard)...)
 		}
 		var want *config.Error
 		if _, err := second.open(t.Context(), "--join", first.peer, "--password", "secret"); !errors.As(err, &want) || want.Key != "token-file" {
@@ -314,4 +314,16 @@ func TestAPasswordGuardsThePeerAddressOnLoopback(t *testing.T) {
 		second.stop()
 		second.start()
 	}
+}
+
+// A default user that was changed, but is still open, asks for no token.
+func TestAnOpenUserGuardsNoPeerAddress(t *testing.T) {
+	t.Parallel()
+	first, second := newMachine(t), newMachine(t)
+	first.start()
+	first.client().must("+OK", "ACL", "SETUSER", "default", ">secret")
+	c := first.client()
+	c.must("+OK", "AUTH", "secret")
+	c.must("+OK", "ACL", "SETUSER", "default", "nopass")
+	second.start("--join", first.peer)
 }

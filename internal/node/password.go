@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/front/auth"
@@ -20,19 +21,21 @@ const passwordFile = "password.json"
 
 // lastPassword is the content of passwordFile.
 type lastPassword struct {
-	// Hash is the slow hash of the password at the latest start; "" means none.
+	// Hash is the slow hash of the password at the latest start that had one; "" means none.
 	Hash string `json:"hash"`
 	// Replaced are the hashes that the cluster had for the default user when the setting was changed.
 	Replaced []string `json:"replaced,omitempty"`
 }
 
-// next returns the record for a start with a password, at which the cluster has some hashes.
+// next returns the record for a start with a password, at which the cluster has some hashes. One of these replaces nothing, because
+// programs may still use the others during a rotation.
 func (last lastPassword) next(password string, ofCluster []string) lastPassword {
+	matches := func(hash string) bool { return auth.HashLike(sha256.Sum256([]byte(password)), hash) == hash }
 	switch {
-	case password == "":
-		return lastPassword{}
-	case last.Hash != "" && auth.HashLike(sha256.Sum256([]byte(password)), last.Hash) == last.Hash:
+	case password == "", last.Hash != "" && matches(last.Hash): // a start without a password, as with --rescue, is no change
 		return last
+	case slices.ContainsFunc(ofCluster, matches):
+		ofCluster = nil
 	}
 	return lastPassword{Hash: auth.Hash(password), Replaced: ofCluster}
 }
@@ -56,6 +59,9 @@ func (n *Node) replacedPasswords(reg *registry.Registry) []string {
 		ofCluster = users.DefaultPasswords(reg.Users(), reg.Parameters()["requirepass"])
 	}
 	now := last.next(n.cfg.Password, ofCluster)
+	if n.cfg.Password == "" { // the node has no password to put in the place of others
+		now.Replaced = nil
+	}
 	if err == nil && now.Hash == last.Hash {
 		return now.Replaced
 	}

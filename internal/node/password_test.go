@@ -41,6 +41,17 @@ func TestTheLaterChangeOfThePasswordWins(t *testing.T) {
 	restart("second")
 	accepts("set")
 
+	// A start without the setting, as for a rescue, does not make the next one a change.
+	m.stop()
+	m.start()
+	run("set", "CONFIG", "SET", "requirepass", "first")
+	restart("second")
+	accepts("first")
+	// During a rotation, the setting gets the new password while programs still use the old one.
+	run("first", "ACL", "SETUSER", "default", ">set")
+	restart("set")
+	accepts("first", "set")
+
 	if err := os.WriteFile(filepath.Join(m.dir, passwordFile), []byte("damaged"), 0o600); err != nil {
 		t.Fatal(err)
 	}

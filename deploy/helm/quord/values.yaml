@@ -1,7 +1,7 @@
 # The number of nodes. It may grow at any time. Before it shrinks, run `quord leave` for the last pod.
 replicaCount: 3
-# The number of pods that create the cluster by a vote; the others join it. Never change it: new pods could be a majority,
-# and create a second cluster.
+# The number of pods that create the cluster together; the others join it. Never change it: new pods could
+# create a second cluster.
 initialNodes: 3
 
 image:

@@ -23,7 +23,7 @@ type (
 		Command registry.Command
 		Done    func(error)
 	}
-	// CreateCluster says that a majority has voted for this node to create the cluster of Config.Bootstrap. The node
+	// CreateCluster says that all listed nodes have voted for this node to create the cluster of Config.Bootstrap. The node
 	// writes it to disk, and then calls Created.
 	CreateCluster struct{}
 	// AddressTaken says that members of another cluster know this node's address as one of theirs. Err has the advice for the

@@ -201,7 +201,7 @@ var settings = []setting{
 		set: func(s *Serve, v string) error { return setBool(&s.StayDown, v) },
 	},
 	{
-		key: "rescue", kind: "bool", def: "false", usage: "give all rights to clients on loopback, without a password: for a lost one",
+		key: "rescue", kind: "bool", def: "false", usage: "give all rights to clients from 127.0.0.1 and ::1, without a password: for a lost one",
 		set: func(s *Serve, v string) error { return setBool(&s.Rescue, v) },
 	},
 	{

@@ -36,8 +36,10 @@ type Stored struct {
 	Created uint64 `json:"created,omitempty"`
 }
 
-// IsOpen reports whether the user is enabled and needs no password. Text begins with User.Flags.
-func (s Stored) IsOpen() bool { return strings.HasPrefix(string(s.Text), "on nopass ") }
+// IsOpen reports whether the user is enabled, needs no password and has all rights. Text begins with User.Flags.
+func (s Stored) IsOpen() bool {
+	return strings.HasPrefix(string(s.Text), "on nopass ") && strings.HasSuffix(string(s.Text), " ~* &* +@all")
+}
 
 // Change stores and deletes users, all or none.
 type Change struct {

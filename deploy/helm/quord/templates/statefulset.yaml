@@ -13,7 +13,7 @@ metadata:
 spec:
   serviceName: {{ include "quord.name" . }}-peers
   replicas: {{ .Values.replicaCount }}
-  # No node is ready before a majority runs. With this policy an update deletes a pod although another one is down, so the hook
+  # No node is ready before a majority runs, or in a new cluster all initial ones. With this policy an update deletes a pod although another one is down, so the hook
   # preStop keeps its node running.
   podManagementPolicy: Parallel
   selector:
