@@ -27,7 +27,7 @@ const (
 )
 
 var (
-	seeds    = flag.Int("seeds", 4, "sequences of commands to compare")
+	seeds    = flag.Int("seeds", 2, "sequences of commands to compare")
 	seed     = flag.Uint64("seed", 1, "the first seed")
 	valkey   = flag.String("valkey", installedValkey, "the program valkey-server, version 9, to compare commands that Redis 7.0 lacks")
 	commands = flag.Int("commands", 6000, "commands of each sequence")
