@@ -52,8 +52,8 @@ func TestAnArchiveContinuesAcrossVersions(t *testing.T) {
 	wantLines(t, "restored after the raise", contents(t, fresh.Nodes[0], "*"), contents(t, n, "*"))
 }
 
-// The release still follows a cluster that records causes, and still restores an archive that keeps them.
-func TestTheReleaseIgnoresCauses(t *testing.T) {
+// The last release still archives a cluster of the newest format, with the causes of removals, and restores that archive.
+func TestTheReleaseFollowsTheNewestFormat(t *testing.T) {
 	release, err := cluster.Release(cluster.LastRelease)
 	must(t, err)
 	today, err := cluster.Binary()
@@ -68,7 +68,7 @@ func TestTheReleaseIgnoresCauses(t *testing.T) {
 			eventually(t, "the expiry", func() error { return db.Do(t.Context(), "set", key, "new", "nx").Err() })
 		})
 	}
-	if got := offline(t, "changes", dest); !strings.Contains(got, "DEL k1 (expired)") || strings.Count(got, "expired") != 1 {
+	if got := offline(t, "changes", dest); !strings.Contains(got, "DEL k1 (expired)") || strings.Count(got, "expired") != 3 {
 		t.Errorf("the changes are\n%s", got)
 	}
 	old := startSingle(t, cluster.LastRelease).Nodes[0]
