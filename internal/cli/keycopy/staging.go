@@ -39,8 +39,11 @@ func (w *Writer) staged(k *Key, several bool) *Key {
 	if w.open == nil || w.open.key != k.Name {
 		return k
 	}
-	soon := func(at int64) bool { return at != 0 && at < time.Now().Add(longestCopy).UnixMilli() }
-	w.open.expires = w.open.expires || soon(k.ExpiresAt) || slices.ContainsFunc(slices.Collect(maps.Values(k.FieldExpiresAt)), soon)
+	if w.KeepsEarlier {
+		end := w.Now().Add(longestCopy).UnixMilli()
+		soon := func(at int64) bool { return at != 0 && at < end }
+		w.open.expires = w.open.expires || soon(k.ExpiresAt) || slices.ContainsFunc(slices.Collect(maps.Values(k.FieldExpiresAt)), soon)
+	}
 	renamed := *k
 	renamed.Name, renamed.staging = w.open.name, w.open
 	return &renamed

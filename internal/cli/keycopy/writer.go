@@ -6,6 +6,7 @@ import (
 	"iter"
 	"slices"
 	"strings"
+	"time"
 )
 
 // Writer stores keys on a server. It collects commands and sends many of them in one pipeline.
@@ -18,8 +19,9 @@ type Writer struct {
 	// Refused, if not nil, is called for each key that cannot be stored. The server then does not have the key: neither an earlier
 	// value nor a part of the new one. If Refused is nil, such a key is an error.
 	Refused func(ctx context.Context, database int, name string, reason error) error
-	// KeepsEarlier leaves the earlier value of a refused key as it is.
+	// KeepsEarlier leaves the earlier value of a refused key as it is. It needs Now, to tell an eviction from an expiry.
 	KeepsEarlier bool
+	Now          func() time.Time
 	// InPlace, if not nil, reports whether a key is built under its own name. Such a key needs no End, and clients see its parts.
 	InPlace func(name string) bool
 	// LostMessages, if not nil, is called for a stream that is stored without some messages of its idempotent producers, maybe several times.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/quorddb/quord/internal/cli/keycopy"
 	"github.com/quorddb/quord/internal/redis/parts"
@@ -98,7 +99,7 @@ func TestAnEvictionKeepsTheEarlierValue(t *testing.T) {
 			to.must("SET", "k", "earlier")
 			var refused []string
 			sent, hit := 0, false
-			w := keycopy.Writer{KeepsEarlier: true, Refused: func(_ context.Context, _ int, name string, _ error) error {
+			w := keycopy.Writer{KeepsEarlier: true, Now: time.Now, Refused: func(_ context.Context, _ int, name string, _ error) error {
 				refused = append(refused, name)
 				return nil
 			}}
