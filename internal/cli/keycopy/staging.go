@@ -17,8 +17,8 @@ import (
 // staging is such a key.
 type staging struct {
 	key, name string
-	// mayEmpty is set if the value may be absent between two parts, because fields of a hash have expired.
-	mayEmpty bool
+	// lasts is set once the value has an element that outlasts the copy. Until then, expired fields may leave a hash absent between two parts.
+	lasts bool
 	// expires is set if the value or one of its fields may expire during the copy.
 	expires bool
 	// failed is set if the key has to stay as it is. vanished is set if the value has expired or was evicted before its last part.
@@ -39,14 +39,15 @@ func (w *Writer) staged(k *Key, several bool) *Key {
 	if w.open == nil || w.open.key != k.Name {
 		return k
 	}
-	if w.KeepsEarlier {
-		end := w.Now().Add(longestCopy).UnixMilli()
-		soon := func(at int64) bool { return at != 0 && at < end }
-		w.open.expires = w.open.expires || soon(k.ExpiresAt) || slices.ContainsFunc(slices.Collect(maps.Values(k.FieldExpiresAt)), soon)
-	}
+	w.open.expires = w.open.expires || w.isSoon(k.ExpiresAt) || slices.ContainsFunc(slices.Collect(maps.Values(k.FieldExpiresAt)), w.isSoon)
 	renamed := *k
 	renamed.Name, renamed.staging = w.open.name, w.open
 	return &renamed
+}
+
+// isSoon reports whether an expiry may pass during the copy of a key. 0 means none.
+func (w *Writer) isSoon(at int64) bool {
+	return at != 0 && (w.Now == nil || at < w.Now().Add(longestCopy).UnixMilli())
 }
 
 // checkStaged adds a question before a further part, within its transaction if it has one. Without it, a value that the server has evicted
@@ -56,10 +57,24 @@ func (w *Writer) checkStaged(k *Key) {
 	if s == nil {
 		return
 	}
-	if k.More && !s.mayEmpty {
+	if k.More && s.lasts {
 		w.send(k, "EXISTS", k.Name)
 	}
-	s.mayEmpty = s.mayEmpty || len(k.FieldExpiresAt) > 0
+	s.lasts = s.lasts || len(k.FieldExpiresAt) == 0
+	for i := 0; i < len(k.Elements) && !s.lasts; i += 2 {
+		s.lasts = !w.isSoon(k.FieldExpiresAt[k.Elements[i]])
+	}
+}
+
+// addFurtherEntry adds an XADD that must not begin an evicted stream again.
+func (w *Writer) addFurtherEntry(k *Key, xadd []any) {
+	if !w.NoPXAT {
+		w.send(k, slices.Insert(xadd, 2, any("NOMKSTREAM"))...)
+		return
+	}
+	for _, command := range [][]any{{"MULTI"}, {"EXISTS", k.Name}, xadd, {"EXEC"}} {
+		w.send(k, command...)
+	}
 }
 
 // noteVanished reads the answers to checkStaged.

@@ -19,9 +19,10 @@ type Writer struct {
 	// Refused, if not nil, is called for each key that cannot be stored. The server then does not have the key: neither an earlier
 	// value nor a part of the new one. If Refused is nil, such a key is an error.
 	Refused func(ctx context.Context, database int, name string, reason error) error
-	// KeepsEarlier leaves the earlier value of a refused key as it is. It needs Now, to tell an eviction from an expiry.
+	// KeepsEarlier leaves the earlier value of a refused key as it is.
 	KeepsEarlier bool
-	Now          func() time.Time
+	// Now lets the Writer tell an eviction from an expiry. If it is nil, every expiry may have passed.
+	Now func() time.Time
 	// InPlace, if not nil, reports whether a key is built under its own name. Such a key needs no End, and clients see its parts.
 	InPlace func(name string) bool
 	// LostMessages, if not nil, is called for a stream that is stored without some messages of its idempotent producers, maybe several times.
@@ -313,11 +314,11 @@ func (w *Writer) add(k *Key) {
 			w.send(k, "DEL", k.Name)
 		}
 		for i, words := range k.Build {
-			command := k.build(words)
-			if k.staging != nil && words[0] == "XADD" && (k.More || i > 0) && !w.NoPXAT { // an evicted stream must not begin again
-				command = slices.Insert(command, 2, any("NOMKSTREAM"))
+			if k.staging != nil && words[0] == "XADD" && (k.More || i > 0) {
+				w.addFurtherEntry(k, k.build(words))
+			} else {
+				w.send(k, k.build(words)...)
 			}
-			w.send(k, command...)
 		}
 		if k.ExpiresAt > 0 {
 			w.send(k, "PEXPIREAT", k.Name, k.ExpiresAt)

@@ -181,7 +181,7 @@ type importer struct {
 }
 
 func newImporter(from File, to *Target, w *keycopy.Writer, p *Progress) *importer {
-	w.KeepsEarlier, w.Now = true, time.Now // unlike a copy of a running server, a file does not tell that it is outdated
+	w.KeepsEarlier = true // unlike a copy of a running server, a file does not tell that it is outdated
 	return &importer{to: to, w: w, p: p, noFunctions: from.NoFunctions, noIndexes: from.NoIndexes}
 }
 

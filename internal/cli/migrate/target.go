@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/keycopy"
@@ -144,7 +145,7 @@ func (t *Target) write(ctx context.Context, database int, commands [][]any) ([]a
 
 // writer returns the writer of keys, which tells p of those that the target refuses.
 func (t *Target) writer(ctx context.Context, p *Progress) (*keycopy.Writer, error) {
-	w := &keycopy.Writer{Refused: p.refuse, LostMessages: p.loseMessages}
+	w := &keycopy.Writer{Refused: p.refuse, LostMessages: p.loseMessages, Now: time.Now}
 	w.InPlace = t.IsMoving // a Redis Cluster then refuses RENAME
 	w.Ask = func(ctx context.Context, database int, commands [][]any) ([]any, error) {
 		return t.write(ctx, t.place(database), commands)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -90,8 +91,11 @@ func TestAKeyIsReplacedWhole(t *testing.T) {
 
 // If the target evicts the parts of a file's key, at any command, the key stays as it was and is named.
 func TestAnEvictionKeepsTheEarlierValue(t *testing.T) {
-	from, to := newServer(t), newServer(t)
-	for kind, script := range keysOfParts {
+	const oldTarget = "stream, for a target before Redis 6.2"
+	from, to, scripts := newServer(t), newServer(t), maps.Clone(keysOfParts)
+	scripts[oldTarget] = scripts["stream"]
+	scripts["hash with expiries"] = scripts["hash"] + ` for i = 1, 2100 do redis.call('HPEXPIREAT', 'k', '4102444800000', 'FIELDS', 1, i) end`
+	for kind, script := range scripts {
 		from.must("DEL", "k")
 		from.must("EVAL", script, 0)
 		from.must("PEXPIREAT", "k", 4_102_444_800_000)
@@ -99,7 +103,7 @@ func TestAnEvictionKeepsTheEarlierValue(t *testing.T) {
 			to.must("SET", "k", "earlier")
 			var refused []string
 			sent, hit := 0, false
-			w := keycopy.Writer{KeepsEarlier: true, Now: time.Now, Refused: func(_ context.Context, _ int, name string, _ error) error {
+			w := keycopy.Writer{KeepsEarlier: true, Now: time.Now, NoPXAT: kind == oldTarget, Refused: func(_ context.Context, _ int, name string, _ error) error {
 				refused = append(refused, name)
 				return nil
 			}}

@@ -32,7 +32,7 @@ const (
 )
 
 // defaultAfter is DefaultAfter, which each status would otherwise parse.
-var defaultAfter, _ = ParseAfter(DefaultAfter)
+var defaultAfter, _ = ParseAfter(DefaultAfter) // the constant is valid
 
 // ParseAfter returns the duration in a value of AfterParameter, or 0 for Never.
 func ParseAfter(value string) (time.Duration, error) {
