@@ -5,7 +5,12 @@ package format
 
 // The rules of format 8.
 var (
-	ConfinedUsers = define(eight, "A user who is denied an administrative command of Redis also loses those of Quord, unless its rules name them. QUORD.BACKUP needs the right to read all keys.")
+	ConfinedUsers   = define(eight, "A user who is denied an administrative command of Redis also loses those of Quord, unless its rules name them. QUORD.BACKUP needs the right to read all keys.")
+	SpreadByHost    = define(eight, "Nodes without a zone are spread by the host of their peer address.")
+	LoadingRestores = define(eight, "While all keys are restored into an empty cluster, the commands of other clients on keys answer LOADING.")
+	RisingTimes     = define(eight, "TIME has microseconds in scripts and transactions, and they rise from one that writes a key to the next.")
+	LoadedScripts   = define(eight, "The scripts of EVAL never push out one of SCRIPT LOAD.")
+	CountedMessages = define(eight, "A script that uses the result of PUBLISH to a computed channel gets the number of subscribers.")
 )
 
 // The rules of format 7.
