@@ -44,7 +44,7 @@ var settable = []struct {
 		check: either("atomic", "split"),
 	},
 	{
-		name: "pipelines", value: "parallel|ordered|independent|unordered", does: "which writes in a pipeline may overtake commands on other tablets",
+		name: "pipelines", value: "ordered|independent|parallel|unordered", does: "which writes in a pipeline may overtake commands on other tablets",
 		check: either("parallel", "ordered", "independent", "unordered"),
 	},
 	{name: "split", value: "auto|never", does: "whether tablets are split as the cluster grows", check: either("auto", "never")},

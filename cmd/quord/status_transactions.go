@@ -26,7 +26,10 @@ func printTransactions(out io.Writer, t *admin.Transactions) {
 		fmt.Fprintln(out, "         most are calls of one script that only keep the order of their pipeline. If other clients need not see them\n"+
 			"         in that order, `quord set pipelines independent` runs them side by side")
 	}
-	if t.UnorderedPerSecond > t.CommandsPerSecond/2 {
+	if t.ParallelPerSecond > t.CommandsPerSecond/2 {
+		fmt.Fprintln(out, "         most are bulk writes that only keep the order of their pipeline. `quord set pipelines parallel` spreads them over the nodes.\n"+
+			"         Other clients may then see a SET before an earlier write of its pipeline, such as a pointer before its page")
+	} else if t.UnorderedPerSecond > t.CommandsPerSecond/2 {
 		fmt.Fprintln(out, "         most only keep the order of their pipeline, which one node does for all. `quord set pipelines unordered` spreads them\n"+
 			"         over the nodes. Other clients may then see a pipeline's writes in another order, such as a job before its data")
 	}

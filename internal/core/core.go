@@ -109,6 +109,8 @@ type Config struct {
 	PlainClients func() admin.PlainClients
 	// Families finds prefixes to keep together in the commands of this node's clients. It may be nil.
 	Families *family.Detector
+	// Pipelines has the long pipelines of these clients. It may be nil.
+	Pipelines *Pipelines
 	// Growth determines when tablets are split without an operator. The zero value never splits any.
 	Growth Growth
 	// Settle is how long the placement of a tablet must stay unchanged before replicas move. Default 2s.

@@ -22,6 +22,9 @@ import (
 // Growth determines when the leader of a tablet splits it.
 type Growth = growth.Limits
 
+// Pipelines measures the long pipelines, which may keep a tablet whole.
+type Pipelines = growth.Pipelines
+
 const (
 	growEvery = 2 * time.Second
 	// splitWait is how long new replicas of a tablet wait for its split, after the last change of the placement. A split counts
@@ -86,12 +89,13 @@ func (f *growthFacts) gather(c *Core) {
 		}
 		all.Nodes++
 		lanes, idle, disk, space := c.processors.Lanes, c.processors.Idle, c.disk.used(c.cfg.DiskSize), own
+		pipelined := c.cfg.Pipelines.Rate()
 		if m.ID != c.self {
 			s := c.statusOf(m.ID)
 			lanes, idle, disk, space = int(s.Lanes), float64(s.Idle)/100, s.Growth.DiskUsed, s.Disk
-			moving = moving || s.Moving > 0
+			moving, pipelined = moving || s.Moving > 0, s.Growth.Pipelined
 		}
-		all.Lanes, all.Idle = all.Lanes+lanes, max(all.Idle, idle)
+		all.Lanes, all.Idle, all.Pipelined = all.Lanes+lanes, max(all.Idle, idle), all.Pipelined+pipelined
 		if disk > 0 {
 			f.disks = append(f.disks, nodeDisk{m.ID, int(disk), space})
 			f.scale.Add(space)
@@ -110,7 +114,7 @@ func (f *growthFacts) decide(c *Core, p *tabletState) growth.Decision {
 	slots := p.group.Slots()
 	t := growth.Tablet{
 		Slots: int(slots.End - slots.First), Bytes: p.group.Sizes().Bytes.Total(),
-		Spanned: hasSpanned(c, p), Huge: p.use.Huge(c.now.Mono), Recent: p.use.Recent(),
+		Spanned: hasSpanned(c, p), Huge: p.use.Huge(c.now.Mono), Recent: p.use.Recent(), Rate: p.usage.reads + p.usage.writes,
 	}
 	if since := p.usage.busySince; since > 0 && c.processors.Worker+c.processors.Sessions >= growth.MostBusy {
 		t.Busy, t.Strain = c.now.Mono-since, p.usage.strain
@@ -190,7 +194,7 @@ func (s *splitting) uneven() bool {
 // reportGrowth returns this node's part of the status: its disk, and the widest tablet that stays whole. One that spanning commands
 // hinder comes first.
 func reportGrowth(c *Core) wire.Growth {
-	out := wire.Growth{DiskUsed: c.disk.used(c.cfg.DiskSize), Families: c.learner.report}
+	out := wire.Growth{DiskUsed: c.disk.used(c.cfg.DiskSize), Families: c.learner.report, Pipelined: c.cfg.Pipelines.Rate()}
 	best := 0
 	for _, p := range c.tablets {
 		if !p.led || p.splitting != nil || p.decision.Why() == "" {

@@ -23,7 +23,7 @@ func (c *Core) Replicas() int { return int(c.replicas.Load()) }
 // adoptPolicies adopts the policies and the number of replicas in a new registry.
 func (c *Core) adoptPolicies(r *registry.Registry) {
 	c.replicas.Store(int32(r.Settings().Replicas))
-	c.rules.Store(rulesOf(r.Settings()))
+	c.rules.Store(rulesOf(r))
 	c.spreads.Store(r.Settings().Has(format.NodeReads) && len(r.Members()) > 1)
 	if p := r.Policies(); !p.Equal(c.Policies()) {
 		c.policies.Store(&p)
@@ -52,10 +52,12 @@ func (c *Core) Rules() pipeline.Rules {
 	return pipeline.Rules{}
 }
 
-func rulesOf(s registry.Settings) *pipeline.Rules {
+func rulesOf(r *registry.Registry) *pipeline.Rules {
+	s, order := r.Settings(), r.Pipelines()
 	return &pipeline.Rules{
 		Coordinator: s.Has(format.Transactions), OneLook: s.Has(format.OneLook), WatchTokens: s.Has(format.RememberedDeletions),
-		Divide: s.SplitMultiKey, Ordered: s.OrderedPipelines, Independent: s.IndependentPipelines, Unordered: s.UnorderedPipelines,
+		Divide: s.SplitMultiKey, Ordered: order == registry.Ordered || order == registry.Independent,
+		Independent: order == registry.Independent, Unordered: order == registry.Unordered,
 		Enclose: s.Has(format.ReadsAmongWrites), Shares: s.Has(format.DividedBatches), Tries: s.Has(format.PopsAmongWrites),
 		Edges: s.Has(format.ReadsAtEdges), NoWrites: s.Has(format.ReadingScripts),
 	}

@@ -110,7 +110,7 @@ func (c *Core) ownStatus() wire.NodeStatus {
 		DiskLow: c.disk.low, DiskFull: c.disk.full, DiskInMemory: c.cfg.InMemory, Failover: c.master.status(),
 		Corrupt: uint64(len(c.repairs.active)), Splitting: uint64(len(c.splits.active)),
 	}
-	p.Transactions, p.Hints = c.txn.status(c.members.Registry().Settings()), c.hints.Stats().Hints
+	p.Transactions, p.Hints = c.txn.status(c.members.Registry()), c.hints.Stats().Hints
 	if c.cfg.PlainClients != nil {
 		plain := c.cfg.PlainClients()
 		p.PlainClients, p.PlainSeen = uint64(plain.Connections), uint64(plain.LastSeenSeconds+1)

@@ -158,17 +158,21 @@ func (v routerView) Prepared(used []uint32, p txn.Position) []uint32 {
 const stuckLock = 3 * time.Second
 
 // status returns this node's part of the status.
-func (t *transactions) status(settings registry.Settings) wire.Transactions {
+func (t *transactions) status(reg *registry.Registry) wire.Transactions {
 	r := t.coordinator.Stats().Rates
 	perMinute := func(perSecond float64) uint64 { return uint64(math.Round(60 * perSecond)) }
 	s := wire.Transactions{
 		Commands: perMinute(r.Commands), Batches: perMinute(r.Batches), Retries: perMinute(r.Retries),
 		OldestLock: uint64(t.participant.OldestLock().Milliseconds()),
 	}
-	if settings.Has(format.IndependentCalls) && !settings.OrderedPipelines && !settings.IndependentPipelines && !settings.UnorderedPipelines {
+	order := reg.Pipelines()
+	if reg.Settings().Has(format.IndependentCalls) && (order == registry.Ordered || order == registry.Parallel) {
 		s.Independent = perMinute(r.Independent)
 	}
-	if !settings.OrderedPipelines && !settings.UnorderedPipelines {
+	if order == registry.Ordered || order == registry.Independent {
+		s.Parallel = perMinute(r.Parallel)
+	}
+	if order != registry.Unordered {
 		s.Unordered = perMinute(r.Unordered)
 	}
 	for _, p := range r.Prefixes {
@@ -190,6 +194,7 @@ func addTransactions(out *admin.Status, distances *links.Table, node string, s *
 	t.CommandsPerSecond += perSecond(s.Commands)
 	t.BatchesPerSecond += perSecond(s.Batches)
 	t.IndependentPerSecond += perSecond(s.Independent)
+	t.ParallelPerSecond += perSecond(s.Parallel)
 	t.UnorderedPerSecond += perSecond(s.Unordered)
 	t.RetriesPerSecond += perSecond(s.Retries)
 	t.OldestLockMillis = max(t.OldestLockMillis, int64(s.OldestLock))

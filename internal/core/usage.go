@@ -72,6 +72,7 @@ func (c *Core) measureUsage() {
 	}
 	c.usageAt = c.now.Mono
 	countEntries(c)
+	c.cfg.Pipelines.Measure(took)
 	perSecond := func(n uint64) uint64 { return uint64(float64(n)/took.Seconds() + 0.5) }
 	elsewhere := c.router.Lookups().Found + c.router.Lookups().Missed
 	work, served := uint64(0), perSecond(elsewhere-c.usedElsewhere)

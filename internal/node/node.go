@@ -41,7 +41,8 @@ import (
 
 // Node is a running node.
 type Node struct {
-	families family.Detector // of the sessions
+	families  family.Detector // of the sessions
+	pipelines core.Pipelines  // likewise
 
 	cfg     config.Serve
 	log     *slog.Logger
@@ -191,7 +192,7 @@ func (n *Node) open(ctx context.Context, l listeners, key ed25519.PrivateKey, st
 	cc.Wall, cc.Lanes, cc.Background = watch, n.startLanes(), n.readInBackground
 	cc.Sentinel, cc.PlainClients = n.sentinel.config(l), n.tls.plainClients
 	n.sentinel.addr = cc.Sentinel.Addr
-	cc.Families = &n.families
+	cc.Families, cc.Pipelines = &n.families, &n.pipelines
 	cc.SlowRead, cc.ScriptRuns = newSlowReads(n.cfg.Memory), n.scriptRuns
 	cc.StringBytes = int(sharesOf(n.cfg.Memory).strings)
 	switch {
@@ -422,7 +423,7 @@ func (n *Node) serve(ctx context.Context, l listeners) error {
 		n.log.Warn(l.rescueWarning())
 	}
 	s, err := server.New(server.Config{
-		NodeID: n.self.String(), Families: &n.families, Loops: n.loops, Password: n.cfg.Password, Replaced: n.replaced, Rescue: n.cfg.Rescue, MaxClients: clients, MaxValue: int(n.cfg.MaxValue), Log: n.log, Gate: n.tls.gate,
+		NodeID: n.self.String(), Families: &n.families, Pipelines: &n.pipelines, Loops: n.loops, Password: n.cfg.Password, Replaced: n.replaced, Rescue: n.cfg.Rescue, MaxClients: clients, MaxValue: int(n.cfg.MaxValue), Log: n.log, Gate: n.tls.gate,
 		Audit: n.audit, AuditWrites: n.cfg.AuditWrites, Saver: n.saver, RDB: n.rdb, MaxCopies: int64(n.cfg.Memory) / 32, AnswerConsole: n.pages.Answer,
 		MaxInput: max(int64(n.cfg.Memory)/8, 2*int64(n.cfg.MaxValue)), MaxPipelines: max(int64(n.cfg.Memory)/64, 4<<20),
 		MaxReplies: max(int64(n.cfg.Memory)/8, 2*int64(n.cfg.MaxValue)), MaxSubscribed: int64(n.cfg.Memory) / 16, MaxCached: int64(n.cfg.Memory) / 16,

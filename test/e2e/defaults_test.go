@@ -122,6 +122,7 @@ func TestPipelinesWithATabletDown(t *testing.T) {
 		tags[leaderOf(ctx, t, c, tag)] = tag
 	}
 	up, down := tags[stays], tags[dies]
+	must(t, client(t, stays).Do(ctx, "QUORD.SETTING", "pipelines", "parallel").Err()) // otherwise no write follows a failed one
 	must(t, dies.Kill())
 	until(ctx, t, func() bool { // a write that the node may have sent is uncertain by itself
 		s, err := c.Status(ctx, stays)

@@ -20,7 +20,10 @@ import (
 // The group sharded measures pipelined SET on the 16 tablets that 100 GB have, beside a Valkey Cluster with as many copies. The program is
 // the same for both. For Valkey it divides each pipeline between the primaries, as a cluster client does, and ends each part with WAIT 1.
 
-const valkeyShards = "Valkey Cluster, 3 primaries, 6 synced replicas, WAIT 1"
+const (
+	valkeyShards  = "Valkey Cluster, 3 primaries, 6 synced replicas, WAIT 1"
+	quordParallel = quordSixteen + ", pipelines parallel"
+)
 
 var (
 	// A pipeline whose keys have one tag stays whole, which is the best case for Valkey.
@@ -31,13 +34,16 @@ var (
 
 func shardedSystems(o options) []system {
 	q := &quord{resp: resp{name: quordSixteen, loads: shardedLoads}, nodes: 3, flags: []string{"--tablets", "16"}}
+	p := &quord{resp: resp{name: quordParallel, loads: []load{anyKeys}}, nodes: 3, flags: q.flags, pipelines: "parallel"}
 	v := &valkeyCluster{redisServer{resp: resp{name: valkeyShards, loads: shardedLoads}, work: o.work}}
-	return []system{driven{q, &q.resp, shardedSets{}}, driven{v, &v.resp, shardedSets{divides: true}}}
+	return []system{driven{q, &q.resp, shardedSets{}}, driven{p, &p.resp, shardedSets{}}, driven{v, &v.resp, shardedSets{divides: true}}}
 }
 
 func writeSharded(out io.Writer, o options, r *results) {
 	fmt.Fprintf(out, "%s. Values of %d B, %d keys, %d clients, %s a measurement, median of %d.\n\n", machine(), o.size, o.keys, o.connections, o.duration, o.rounds)
 	writeShares(out, r, quordSixteen, valkeyShards, shardedLoads)
+	fmt.Fprintln(out)
+	writeShares(out, r, quordParallel, valkeyShards, []load{anyKeys})
 }
 
 // shardedSets is the driver of the group. Unless it divides pipelines, each client uses one node.

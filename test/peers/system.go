@@ -63,6 +63,7 @@ type quord struct {
 	resp
 	nodes     int
 	flags     []string
+	pipelines string // the value of `quord set pipelines`, or empty
 	release   string // the commit of an earlier release, or empty
 	syncDelay time.Duration
 	env       []string
@@ -79,8 +80,12 @@ func (q *quord) Start(ctx context.Context, _ int) (err error) {
 	if err != nil {
 		return err
 	}
-	q.addrs = q.c.Addresses()
-	return nil
+	if q.addrs = q.c.Addresses(); q.pipelines == "" {
+		return nil
+	}
+	client := workload.NewClient(q.addrs[0], 1)
+	defer client.Close()
+	return client.Do(ctx, "QUORD.SETTING", "pipelines", q.pipelines).Err()
 }
 
 func (q *quord) Stop() error { return q.c.Remove() }

@@ -8,10 +8,13 @@ type Transactions struct {
 	// RetriesPerSecond counts the batches that were repeated, because their data had changed or a tablet was silent.
 	RetriesPerSecond float64 `json:"retries_per_second"`
 	// IndependentPerSecond counts the calls of scripts among the commands that `quord set pipelines independent` would leave to their
-	// tablets. It is 0 unless pipelines are parallel, and the format has that setting.
+	// tablets. It is 0 unless pipelines are ordered or parallel, and the format has that setting.
 	IndependentPerSecond float64 `json:"independent_per_second"`
+	// ParallelPerSecond counts the commands that `quord set pipelines parallel` would leave to their tablets. It is 0 unless pipelines
+	// are ordered or independent.
+	ParallelPerSecond float64 `json:"parallel_per_second"`
 	// UnorderedPerSecond counts the commands on one tablet that are at the coordinator only for the order of their pipeline. It is 0
-	// unless pipelines are parallel or independent, and the format has `quord set pipelines unordered`.
+	// if pipelines are unordered, or the format lacks `quord set pipelines unordered`.
 	UnorderedPerSecond float64 `json:"unordered_per_second"`
 	// OldestLockMillis is the age of the oldest locks, or 0 if no key is locked.
 	OldestLockMillis int64 `json:"oldest_lock_ms"`

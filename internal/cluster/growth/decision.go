@@ -48,6 +48,8 @@ type Cluster struct {
 	// Lanes is the number of goroutines that apply entries, on all nodes. Idle is the most idle processors of any node.
 	Lanes int
 	Idle  float64
+	// Pipelined is the sum of Pipelines.Rate.
+	Pipelined uint64
 	// Never is the setting `split never`. Coordinator is false in format 1, in which a split makes spanning commands fail.
 	Never, Coordinator bool
 	// LowerLimits is set in a format in which a command may use less data across tablets than in one. No log records such a command.
@@ -74,6 +76,8 @@ type Tablet struct {
 	// Spanned: a command has spanned within the last day. Huge: one that is too large for the coordinator.
 	Spanned, Huge bool
 	Recent        Counts
+	// Rate counts its reads and writes per second.
+	Rate uint64
 }
 
 // Need is a reason to split a tablet. Statuses carry the numbers, so they never change.
@@ -114,6 +118,7 @@ const (
 	OneSlot
 	Huge
 	Small
+	Pipelined
 )
 
 // Decision tells whether a tablet is split, and why or why not. It has no Veto without a Need.
@@ -146,6 +151,8 @@ func (d Decision) Why() string {
 		return "a command has used over 64 MiB in several of its slots together"
 	case Small:
 		return "it has too little data and load to spread"
+	case Pipelined:
+		return "over a fifth of its commands are writes in long pipelines, which would need the coordinator for their order"
 	default:
 		return "of a reason that only a newer version knows"
 	}
@@ -240,6 +247,8 @@ func (l Limits) veto(n Need, c *Cluster, t *Tablet) Veto {
 		return NoVeto
 	case 5*t.Recent.Spanning > t.Recent.Commands:
 		return MostlySpanning
+	case c.Tablets == 1 && 5*c.Pipelined > t.Rate: // after the first split, they need the coordinator anyway
+		return Pipelined
 	case t.Recent.OneSlot > 0 && 5*t.Recent.OneSlot >= 4*t.Recent.Commands:
 		return OneSlot
 	}

@@ -27,6 +27,7 @@ func TestDecide(t *testing.T) {
 			t.Strain, t.Spanned, t.Recent = Strain(10*time.Minute), spanning > 0, Counts{Commands: 100, Spanning: spanning, OneSlot: oneSlot}
 		}
 	}
+	pipelined := func(n uint64) change { return func(c *Cluster, t *Tablet) { c.Pipelined, t.Rate = n, 100 } }
 	spanned := func(_ *Cluster, t *Tablet) { t.Spanned = true }
 	huge := func(_ *Cluster, t *Tablet) { t.Spanned, t.Huge = true, true }
 	never := func(c *Cluster, _ *Tablet) { c.Never = true }
@@ -56,6 +57,10 @@ func TestDecide(t *testing.T) {
 		{"busy, nothing idle", []change{busy(0, 0), func(c *Cluster, _ *Tablet) { c.Idle = 0.4 }}, Decision{}},
 		{"busy, a fifth spans", []change{busy(20, 0)}, Decision{Load, NoVeto}},
 		{"busy, more span", []change{busy(21, 0)}, Decision{Load, MostlySpanning}},
+		{"busy, a fifth in long pipelines", []change{busy(0, 0), pipelined(20)}, Decision{Load, NoVeto}},
+		{"busy, more in long pipelines", []change{busy(0, 0), pipelined(21)}, Decision{Load, Pipelined}},
+		{"busy with long pipelines, and split before", []change{busy(0, 0), pipelined(100), tablets(2)}, Decision{Load, NoVeto}},
+		{"too large, with long pipelines", []change{mib(1025), pipelined(100)}, Decision{Size, NoVeto}},
 		{"busy, many on one slot", []change{busy(0, 79)}, Decision{Load, NoVeto}},
 		{"busy, four fifths on one slot", []change{busy(0, 80)}, Decision{Load, OneSlot}},
 		{"busy, a few span, further nodes", []change{busy(1, 0), nodes(12, time.Hour)}, Decision{Load, NoVeto}},

@@ -9,6 +9,7 @@
 //	Load    because it keeps a processor busy for long        lately over a fifth of its commands spanned, or four fifths used one slot
 //	Size    because it is too large, for a copy or its disk   a command has spanned within the last day, and every node holds all data
 //
+// The only tablet is not split for load while over a fifth of its commands are writes in long, ordered pipelines.
 // No need counts against `quord set split never`, after a command that is too large for the coordinator, or after any spanning command
 // in a cluster without a coordinator. Each leader decides about its own tablets, without asking another node.
 //

@@ -12,7 +12,7 @@ import (
 func (r *Registry) NamedSettings() *admin.Settings {
 	s := r.settings
 	named := &admin.Settings{
-		Replicas: strconv.Itoa(s.Replicas), ReplaceAfter: s.ReplaceAfter.String(), MultiKey: "atomic", Pipelines: "parallel", Split: "auto", History: "off",
+		Replicas: strconv.Itoa(s.Replicas), ReplaceAfter: s.ReplaceAfter.String(), MultiKey: "atomic", Pipelines: r.Pipelines(), Split: "auto", History: "off",
 		LeaderZones: cmp.Or(s.LeaderZones, "any"),
 	}
 	if _, millis, _ := r.History(); millis > 0 {
@@ -20,15 +20,6 @@ func (r *Registry) NamedSettings() *admin.Settings {
 	}
 	if s.SplitMultiKey {
 		named.MultiKey = "split"
-	}
-	if s.OrderedPipelines {
-		named.Pipelines = "ordered"
-	}
-	if s.IndependentPipelines {
-		named.Pipelines = "independent"
-	}
-	if s.UnorderedPipelines {
-		named.Pipelines = "unordered"
 	}
 	if s.NeverSplit {
 		named.Split = "never"

@@ -43,7 +43,7 @@ func someMessages() []Message {
 		&RepairRequest{Tablet: 1023, Index: 1 << 40},
 		&Survey{Ticket: 300},
 		&Response{ID: 298, Outcome: request.Done, Applied: 1000, Replies: []byte("replies"), Time: 1_700_000_000_000},
-		&NodeStatus{Version: "v", Hints: Hints{Own: 300, Copies: 2}, Rejected: Rejected{Kept: 5, Lost: 1}, Transactions: Transactions{Independent: 7, Unordered: 9}},
+		&NodeStatus{Version: "v", Hints: Hints{Own: 300, Copies: 2}, Rejected: Rejected{Kept: 5, Lost: 1}, Transactions: Transactions{Independent: 7, Unordered: 9, Parallel: 8}, Growth: Growth{Pipelined: 400}},
 		&NodeStatus{Version: "v", Growth: Growth{DiskUsed: 51, Need: 2, Veto: 1, Tablet: 8192, Families: []Family{{Prefix: "bull:mail:", Rate: 300, All: 900, Tied: true}, {Prefix: "queue", Rate: 10}}}},
 		&HintCopy{Ticket: 1 << 40, Hints: []byte("hints")},
 		&HintAck{Ticket: 1 << 40, Stored: true},
@@ -190,7 +190,7 @@ func TestCutShort(t *testing.T) {
 	}
 	// Kinds that end with a number or have a fixed head must also reject a body that is cut while the frame's length is
 	// right.
-	for _, m := range []Message{&NodeStatus{Links: []Link{{}}, Transactions: Transactions{Unordered: 300}}, &DescriptorRequest{}, &SnapshotAck{}, &DescriptorResponse{}, &SnapshotOffer{}, &SnapshotChunk{}, &Request{}, &Response{}} {
+	for _, m := range []Message{&NodeStatus{Links: []Link{{}}, Transactions: Transactions{Parallel: 300}}, &DescriptorRequest{}, &SnapshotAck{}, &DescriptorResponse{}, &SnapshotOffer{}, &SnapshotChunk{}, &Request{}, &Response{}} {
 		whole := m.append(nil)
 		cut := append([]byte{byte(m.kind()), byte(len(whole) - 1)}, whole[:len(whole)-1]...)
 		if _, err := apart(cut); !errors.Is(err, ErrDamaged) {

@@ -38,7 +38,8 @@
 //	                    and its summary of package census with its length; unless the node knows only format 4: the number of its links,
 //	                    and for each the other node (16 bytes), the round trip in microseconds and the rate in kB a second,
 //	                    then DiskBound; unless the node knows only format 5: Transactions.Unordered, its Scrub, Size, Free, Stored and Data of its Disk, Sync in microseconds,
-//	                    Declines (1 byte), the number of LeaveAwaits, and these nodes (16 bytes each)
+//	                    Declines (1 byte), the number of LeaveAwaits, and these nodes (16 bytes each);
+//	                    unless the node knows only format 7: Growth.Pipelined, Transactions.Parallel
 //	HintCopy            ticket, then hints (package hints)
 //	HintAck             ticket, 1 byte (1: stored)
 //	HintNotice          number of a hint, the news (1 byte), then a stream (package hint)

@@ -15,6 +15,8 @@ type Growth struct {
 	Tablet     uint32
 	// Families lists the prefixes whose keys the clients of this node, or of another one, use together.
 	Families []Family
+	// Pipelined is growth.Pipelines.Rate. It is encoded with the fields of format 8.
+	Pipelined uint64
 }
 
 // Family is a family.Proposal.

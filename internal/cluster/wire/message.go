@@ -464,7 +464,7 @@ func (m *NodeStatus) append(b []byte) []byte {
 	for _, id := range m.LeaveAwaits {
 		b = append(b, id[:]...)
 	}
-	return b
+	return binary.AppendUvarint(binary.AppendUvarint(b, m.Growth.Pipelined), m.Transactions.Parallel)
 }
 
 func (m *Registry) append(b []byte) []byte { return append(b, m.Encoded...) }
@@ -673,6 +673,9 @@ func decode(kind Kind, body []byte) (any, error) {
 			for range r.Count(ident.Size) {
 				p.LeaveAwaits = append(p.LeaveAwaits, decodeNode(&r))
 			}
+		}
+		if len(r.Rest()) > 0 {
+			p.Growth.Pipelined, p.Transactions.Parallel = r.Uvarint(), r.Uvarint()
 		}
 		m = p
 	case KindRegistryRequest:

@@ -17,6 +17,8 @@ type Transactions struct {
 	Independent uint64
 	// Unordered is the same for `quord set pipelines unordered`. It is encoded with the fields of format 6.
 	Unordered uint64
+	// Parallel is the same for `quord set pipelines parallel`. It is encoded with the fields of format 8.
+	Parallel uint64
 }
 
 // Prefix counts the commands whose first key has a prefix.

@@ -60,7 +60,7 @@ var clusterSettings = []clusterSetting{
 		change: call.setReplaceAfter,
 	},
 	{name: "format", allowed: "1 to " + strconv.Itoa(int(format.Newest)) + " with this version", valid: knownFormat, change: call.setFormat},
-	raiseAfter, multiKey.setting(), pipelines.setting(), splitting.setting(), clusterEvents, listedClients, together, keptHistory, leaderZones, memberWeight,
+	raiseAfter, multiKey.setting(), pipelines, splitting.setting(), clusterEvents, listedClients, together, keptHistory, leaderZones, memberWeight,
 }
 
 // quordSetting implements QUORD.SETTING name value [DRYRUN].

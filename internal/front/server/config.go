@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/loop"
+	"github.com/quorddb/quord/internal/cluster/growth"
 	"github.com/quorddb/quord/internal/front/audit"
 	"github.com/quorddb/quord/internal/front/operator"
 	"github.com/quorddb/quord/internal/front/secure"
@@ -43,6 +44,8 @@ type Config struct {
 	Work *worklog.Log `json:"-"`
 	// Families gets the commands of clients; it may be nil.
 	Families *family.Detector `json:"-"`
+	// Pipelines counts the writes in long pipelines; it may be nil.
+	Pipelines *growth.Pipelines `json:"-"`
 	// Loops run the sessions; nil means goroutines.
 	Loops *loop.Set `json:"-"`
 	// MaxClients is the maximum number of connections; default 10,000. Further connections get an error and are closed.

@@ -174,7 +174,8 @@ func (a *Applier) valid(d *Data, p *txn.Prepare, logTime int64) (dead []txn.Key,
 	v.now = p.Time
 	v.SetTouching(false) // Fetch has noted the accesses
 	before := m.savepoint()
-	for _, c := range p.Checks {
+	for i, c := range p.Checks {
+		prefetchOfBatch(&v.view, m, p.Checks, i, func(c *txn.Check) *txn.Key { return &c.Key })
 		v.Select(c.Key.Database)
 		v.selectPlaceOf(c.Key)
 		key := []byte(c.Key.Name)

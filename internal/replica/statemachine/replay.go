@@ -24,6 +24,7 @@ func (d *Data) replay(m *ApplyContext, c *txn.Changes) {
 		}
 	}
 	for i := range c.Keys {
+		prefetchOfBatch(&v.view, m, c.Keys, i, func(c *txn.Change) *txn.Key { return &c.Key })
 		if !d.Slots().Contains(c.Keys[i].Key.Slot(d.layout)) {
 			continue // a recovery has given the key to another tablet
 		}

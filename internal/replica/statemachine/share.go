@@ -7,7 +7,9 @@ import (
 
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/history"
+	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/txn"
+	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 // The leader of a tablet evaluates its share of a divided batch (package coordinator) as the coordinator would: in a Draft. The result is an
@@ -55,7 +57,15 @@ func (a *Applier) EvaluateShare(r *ReadContext, s *txn.Share, commands []txn.Sha
 func (d *Draft) evaluateShare(s *txn.Share, commands []txn.Shared, source *tabletSource, result *txn.Result) bool {
 	spanning := spanningKeys(commands)
 	outputs, work, halfFull := make([]byte, 0, 16*len(commands)), 0, false
+	var ahead [kv.MaxPrefetch]request.Command
 	for i := range commands {
+		if i%len(ahead) == 0 {
+			next := commands[i:min(i+len(ahead), len(commands))]
+			for j := range next {
+				ahead[j] = next[j].Command
+			}
+			source.view.prefetch(source.view.r.State, source.view.r.Databases, ahead[:len(next)])
+		}
 		c, events, recorded := &commands[i], len(d.Events()), d.context.history.Size()
 		at := Circumstances{Time: source.view.now, Seed: s.Seed + uint64(i), Writer: c.Origin.Writer}
 		common := c.Origin.Spans || spanning[c.Hash]

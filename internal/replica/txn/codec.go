@@ -3,6 +3,7 @@ package txn
 import (
 	"encoding/binary"
 	"errors"
+	"slices"
 
 	"github.com/quorddb/quord/internal/base/codec"
 	"github.com/quorddb/quord/internal/base/slot"
@@ -144,7 +145,8 @@ func below(r *codec.Reader, limit uint64) uint64 {
 }
 
 func decodeList[T any](r *codec.Reader, next func() T) (list []T) {
-	for n := r.Count(1); n > 0 && !r.Failed(); n-- {
+	n := r.Count(1)
+	for list = slices.Grow(list, min(n, MaxKeys)); n > 0 && !r.Failed(); n-- {
 		list = append(list, next())
 	}
 	return list

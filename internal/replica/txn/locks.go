@@ -31,6 +31,7 @@ func NewLocks(p *Prepare, index uint64) *Locks {
 	if l.Whole {
 		return l
 	}
+	l.hashes = slices.Grow(l.hashes, len(p.Checks))
 	for _, c := range p.Checks {
 		l.hashes = append(l.hashes, Hash(c.Key.Database, []byte(c.Key.Name)))
 	}

@@ -251,9 +251,11 @@ func (b *batch) decided(k *call) {
 	}
 	c.cache.trim(b.data)
 	c.stats.Batches++
+	parallel := 0
 	for i, p := range b.requests {
 		done := p.commands[:len(b.committed[i].Replies)-1]
 		c.count(done)
+		parallel += overtakers(done)
 		c.window.countIndependent(done, c.group.Layout(), b.draft.UsedScript)
 		if tooLong(b.committed[i].Replies) {
 			c.node.Long.Result.Keep(0, p.id, b.committed[i].Replies)
@@ -262,6 +264,7 @@ func (b *batch) decided(k *call) {
 	if s := b.shares; s != nil {
 		c.stats.Divided += uint64(len(b.items))
 		c.window.unordered += len(b.items) - s.spanning
+		c.window.parallel += max(parallel-s.spanning, 0)
 	}
 	if messages := c.host.Committed(b.events, b.draft.Failure()); messages != nil {
 		messages.Then(func(delivered *notices.Batch) { b.finish(finished, delivered) })

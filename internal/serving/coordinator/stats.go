@@ -41,6 +41,8 @@ type Rates struct {
 	Independent float64
 	// Unordered counts the Commands of divided batches that have used only one tablet.
 	Unordered float64
+	// Parallel counts those of them that would need no coordinator with parallel pipelines.
+	Parallel float64
 	// Prefixes holds the busiest prefixes, the busiest one first.
 	Prefixes []PrefixRate
 }
@@ -58,6 +60,7 @@ type window struct {
 	prefixes map[string]*int
 
 	unordered   int
+	parallel    int
 	independent int
 	confined    map[script.Digest]bool // see command.Confined
 }
@@ -102,7 +105,7 @@ func (c *Coordinator) measure() {
 	r := Rates{
 		Commands: float64(s.Commands-w.before.Commands) / took, Batches: float64(s.Batches-w.before.Batches) / took,
 		Retries: float64(s.retries()-w.before.retries()) / took, Independent: float64(w.independent) / took,
-		Unordered: float64(w.unordered) / took,
+		Unordered: float64(w.unordered) / took, Parallel: float64(w.parallel) / took,
 	}
 	for prefix, n := range w.prefixes {
 		r.Prefixes = append(r.Prefixes, PrefixRate{prefix, float64(*n) / took})

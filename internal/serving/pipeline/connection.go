@@ -238,7 +238,7 @@ func (p *Plan) willWrite() bool {
 		if cmd.Spec == nil || cmd.Spec.Where != eval.Tablet || !cmd.Spec.IsWrite() {
 			continue
 		}
-		if p.ordering && p.conn.lost != nil && (p.rules.Ordered || cmd.Spec.Flags&eval.PlainStore == 0) {
+		if p.ordering && p.conn.lost != nil && (p.isStrict(&cmd) || cmd.Spec.Flags&eval.PlainStore == 0) {
 			continue
 		}
 		if tablet, _ := TabletOf(p.slots, cmd); p.conn.barred(p.slots.Range(tablet), true) == nil {

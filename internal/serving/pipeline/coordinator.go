@@ -86,6 +86,7 @@ func (p *Plan) join(cmd *request.Command, size int, o Options) place {
 		r.follows, r.anywhere = true, true
 		p.joint, p.floor, p.order.spec = r, r.wave+1, nil
 	}
+	p.joint.scripted = p.joint.scripted || cmd.UsesOtherKeys()
 	return p.fence(p.joint.add(cmd, size))
 }
 

@@ -152,8 +152,8 @@ func TestSeveralTabletsActAsOne(t *testing.T) {
 	for seed := range uint64(short.Choose(390, 90)) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		whole, c := newCluster(1), newCluster(1<<r.IntN(5))
-		c.chance, c.rules = r, Rules{Coordinator: true, Divide: r.IntN(4) == 0, Ordered: r.IntN(4) == 0, OneLook: seed%3 > 0}
-		c.rules.Independent = !c.rules.Ordered && seed%2 == 0
+		c.chance, c.rules = r, Rules{Coordinator: true, Divide: r.IntN(4) == 0, Ordered: r.IntN(2) == 0, OneLook: seed%3 > 0}
+		c.rules.Independent = seed%2 == 0
 		c.rules.Unordered = !c.rules.Ordered && seed%4 == 1
 		c.rules.Enclose, c.rules.Shares = seed%5 > 1, seed%7 > 3
 		c.rules.Edges = seed%5 > 2
@@ -222,4 +222,17 @@ func TestQuestions(t *testing.T) {
 		first, _ := FirstKeys(c.slots, cmd)
 		want(t, test.command, []string{strings.Join(got, " "), fmt.Sprintf("%s", first.Args)}, names.Replace(test.questions), names.Replace(test.first))
 	}
+}
+
+// A bulk load takes few commits, and an always-writable keyspace no wave for each write.
+func TestOrderedBulkLoads(t *testing.T) {
+	c, run := coordinated(4)
+	c.rules.Ordered = true
+	run(strings.Repeat("SET @0 1; SET @1 1;", maxJointCommands))
+	if all := "C:" + strings.Repeat(" set", maxJointCommands); !slices.Equal(c.sent, []string{all, all}) {
+		t.Errorf("%d writes take %d waves", 2*maxJointCommands, len(c.sent))
+	}
+	c.slots = c.slots.WithLayout(&slot.Layout{Writable: []slot.Writable{{Keyspace: slot.Keyspace{Prefix: "cart:"}, Phase: slot.Open}}})
+	run("SET cart:{@0} 1; SET cart:{@1} 1; SET cart:{@2} 1; SET cart:{@0} 2; SET @3 1")
+	want(t, "always writable", c.sent, "0: set set, 1: set, 2: set", "3: set")
 }

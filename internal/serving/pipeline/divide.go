@@ -57,7 +57,7 @@ func (p *Plan) placeDivided(k *call, cmd *request.Command, o Options) {
 	if cmd.Spec.Flags&eval.Nested != 0 || p.rules.Coordinator && !p.rules.Divide && o.Level.Kind == request.Leader && !AlwaysWritable(p.slots, cmd) {
 		d.looks = &looks{}
 	}
-	p.order.next(cmd, p.rules.Ordered)
+	p.order.next(cmd, p.isStrict(cmd))
 	d.parts = p.divide(k, *cmd, nil)
 	if d.looks != nil {
 		p.beginLooks(d)

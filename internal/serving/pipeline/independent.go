@@ -120,14 +120,14 @@ func (p *Plan) advance(cmd *request.Command) {
 		return
 	}
 	if !p.rules.Independent || !cmd.Spec.IsScript() {
-		o.next(cmd, p.rules.Ordered)
+		o.next(cmd, p.isStrict(cmd))
 		return
 	}
 	d, text, ok := command.SlotCall(cmd, p.slots.Layout())
 	if ok && o.spec != nil && o.script == d && p.confined(d, text) {
 		return
 	}
-	if o.next(cmd, p.rules.Ordered); ok {
+	if o.next(cmd, p.isStrict(cmd)); ok {
 		o.script = d
 	}
 }

@@ -36,6 +36,10 @@ func TestIndependentCalls(t *testing.T) {
 		want(t, test.name, c.sent, strings.Split(test.sent, " | ")...)
 	}
 	c, run := independent()
+	c.rules.Ordered = true
+	run("SET @0 1; SET @1 1; " + four)
+	want(t, "only the scripts of an ordered pipeline", c.sent, "0: set", "1: set evalsha", "0: evalsha, 2: evalsha, 3: evalsha")
+	c, run = independent()
 	c.rules.Independent = false
 	run(four)
 	want(t, "the default", c.sent, "C: evalsha evalsha evalsha evalsha")

@@ -103,7 +103,7 @@ func (p *Plan) replanCall(k *call) {
 // replanParts divides the open parts of a command again.
 func (p *Plan) replanParts(k *call) {
 	var parts []part
-	p.order.next(&k.divided.cmd, p.rules.Ordered)
+	p.order.next(&k.divided.cmd, p.isStrict(&k.divided.cmd))
 	for _, part := range k.divided.parts {
 		if part.open() {
 			parts = append(parts, p.divide(k, part.command(), part.keys)...)

@@ -7,10 +7,12 @@ import (
 )
 
 // Programs store and then announce, or write and then unlock. So a write takes effect only after the earlier reads and writes of
-// its pipeline, also those on other tablets. Two exceptions keep bulk loads parallel, unless Rules.Ordered is set:
+// its pipeline, also those on other tablets. Without Rules.Ordered, two exceptions keep bulk loads parallel:
 //
 //   - A plain store waits only for the earlier commands on its own tablet.
 //   - Consecutive commands with the same name do not wait for each other, except scripts, EXEC, DEL and UNLINK.
+//
+// The exceptions always hold for always-writable keys. The coordinator cannot take them, so each would need a wave of its own.
 //
 // A script may turn out to need any key. So it waits for all earlier commands, and all later ones wait for it. independent.go has
 // the exception.
@@ -59,19 +61,25 @@ type order struct {
 	scripts frontier
 	looks   int // the first wave after all second looks
 
-	spec *eval.Spec // of the current command
-	rank rank
+	spec   *eval.Spec // of the current command
+	rank   rank
+	strict bool
 	// script is set if the current command is a call that further ones may join (independent.go).
 	script script.Digest
 }
 
-// next makes cmd the current command. strict is Rules.Ordered.
+// isStrict reports whether a command has no exception from the order.
+func (p *Plan) isStrict(cmd *request.Command) bool {
+	return p.rules.Ordered && !AlwaysWritable(p.slots, cmd)
+}
+
+// next makes cmd the current command. strict is the result of Plan.isStrict.
 func (o *order) next(cmd *request.Command, strict bool) {
 	spec := cmd.Spec
-	if spec == o.spec && (o.rank <= storing && spec.Flags&eval.Nested == 0 || o.rank == writing && !strict && spec.Flags&eval.Serial == 0) {
+	if spec == o.spec && strict == o.strict && (o.rank <= storing && spec.Flags&eval.Nested == 0 || o.rank == writing && !strict && spec.Flags&eval.Serial == 0) {
 		return
 	}
-	o.spec, o.awaited, o.script = spec, o.all, script.Digest{}
+	o.spec, o.strict, o.awaited, o.script = spec, strict, o.all, script.Digest{}
 	switch {
 	case cmd.UsesOtherKeys():
 		o.rank = anywhere

@@ -16,6 +16,8 @@ const (
 	// maxRunBytes and maxRunCommands bound one request. A request that writes becomes one log entry.
 	maxRunBytes    = 1 << 20
 	maxRunCommands = 256
+	// maxJointCommands is the bound for the coordinator, which divides a request between all tablets. It does not apply to scripts, which fill a batch sooner.
+	maxJointCommands = 4096
 	// scanTablets is the number of tablets in a plan up to which a linear search finds a run; above it, an index is used.
 	scanTablets = 8
 )
