@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -79,6 +80,8 @@ func compareSentinels(t *testing.T, ours *Redis, program string) {
 		}
 	}
 
+	compareSentinelInfo(t, ours, theirs)
+
 	for _, question := range []struct{ command, flags string }{
 		{"SENTINEL MASTERS", "master"},
 		{"SENTINEL REPLICAS mymaster", "s_down,slave,disconnected"},
@@ -101,6 +104,39 @@ func compareSentinels(t *testing.T, ours *Redis, program string) {
 		}
 		if got, want := fields(ours), fields(theirs); !slices.Equal(got, want) {
 			t.Errorf("%s has the fields\n%v, want\n%v", question.command, got, want)
+		}
+	}
+}
+
+// generalFields matches the sections of a Sentinel's INFO, and the fields that do not describe the inner workings of Redis.
+var generalFields = regexp.MustCompile(`^(# (Server|Clients|Stats|CPU|Sentinel)|redis_(version|mode)|os|process_id|tcp_port|uptime_.*|` +
+	`(connected|blocked|evicted)_clients|maxclients|total_(connections_received|commands_processed|net_(in|out)put_bytes|error_replies)|` +
+	`instantaneous_(ops_per_sec|(in|out)put_kbps)|rejected_connections|pubsub_(channels|patterns)|keyspace_(hits|misses)|used_cpu_(sys|user)|` +
+	`sentinel_(masters|tilt.*|.*scripts.*|simulate.*)|master0)$`)
+
+// compareSentinelInfo checks that Quord has the general fields, and that each field is of the same kind. Telegraf drops the whole
+// measurement if it cannot parse one.
+func compareSentinelInfo(t *testing.T, ours, theirs *Redis) {
+	kinds := func(r *Redis) map[string]string {
+		fields := map[string]string{}
+		for line := range strings.Lines(string(parseReply(t, must(t, r, "INFO all")).Text)) {
+			name, value, _ := strings.Cut(strings.TrimSpace(line), ":")
+			switch {
+			case name == "redis_git_sha1" || !regexp.MustCompile(`^-?\d+(\.\d+)?$`).MatchString(value):
+				fields[name] = "text"
+			case strings.Contains(value, "."):
+				fields[name] = "fraction"
+			default:
+				fields[name] = "integer"
+			}
+		}
+		delete(fields, "run_id") // it may have only decimal digits
+		return fields
+	}
+	got := kinds(ours)
+	for name, want := range kinds(theirs) {
+		if got[name] != want && (got[name] != "" || generalFields.MatchString(name)) {
+			t.Errorf("the field %s of INFO is of the kind %q, want %q", name, got[name], want)
 		}
 	}
 }

@@ -45,7 +45,7 @@ type client struct {
 
 // serve answers the client until the connection ends.
 func (c *client) serve() {
-	input := resp.NewReader(c.socket, limits)
+	input := resp.NewReader(c, limits)
 	defer input.Release()
 	for !c.quit {
 		c.report()
@@ -59,6 +59,7 @@ func (c *client) serve() {
 		case ok:
 			c.server.touch(c)
 			c.execute(cmd.Args)
+			c.server.counted.commands.Add(1)
 			c.skip = max(c.skip-1, 0)
 		}
 		if ok && !c.quit && len(c.out) < flushAt {
@@ -68,6 +69,13 @@ func (c *client) serve() {
 			return
 		}
 	}
+}
+
+// Read implements io.Reader, and counts the bytes.
+func (c *client) Read(b []byte) (int, error) {
+	n, err := c.socket.Read(b)
+	c.server.counted.in.Add(uint64(n))
+	return n, err
 }
 
 // read waits for input, or until Server.Update wakes the client.
@@ -84,13 +92,17 @@ func (c *client) flush() error {
 		return nil
 	}
 	_ = c.socket.SetWriteDeadline(time.Now().Add(writeTimeout)) // an error shows in the write
-	_, err := c.socket.Write(c.out)
+	n, err := c.socket.Write(c.out)
+	c.server.counted.out.Add(uint64(n))
 	c.out = nil
 	return err
 }
 
 // reply queues one reply of RESP3 in the protocol of the client.
 func (c *client) reply(b []byte) {
+	if b[0] == '-' {
+		c.server.counted.errors.Add(1)
+	}
 	switch {
 	case (c.silent || c.skip > 0) && b[0] != '>':
 	case c.protocol == 3:

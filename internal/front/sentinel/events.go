@@ -107,6 +107,7 @@ func (c *client) subscribe(kind string, list *[]string, names []string) {
 				return
 			}
 			*list = append(*list, name)
+			c.countSubscriber(list, name, 1)
 		}
 		c.confirm(kind, resp.AppendBulk(nil, name))
 	}
@@ -120,9 +121,34 @@ func (c *client) unsubscribe(kind string, list *[]string, names []string) {
 		c.confirm(kind, resp.AppendNull(nil))
 	}
 	for _, name := range names {
-		*list = slices.DeleteFunc(*list, func(s string) bool { return s == name })
+		if i := slices.Index(*list, name); i >= 0 {
+			*list = slices.Delete(*list, i, i+1)
+			c.countSubscriber(list, name, -1)
+		}
 		c.confirm(kind, resp.AppendBulk(nil, name))
 	}
+}
+
+// topics counts the subscribers of each channel or pattern that has any.
+type topics map[string]int
+
+func (t topics) count(change int, names ...string) {
+	for _, name := range names {
+		if t[name] += change; t[name] == 0 {
+			delete(t, name)
+		}
+	}
+}
+
+// countSubscriber tells the server of a change in one of the client's lists.
+func (c *client) countSubscriber(list *[]string, name string, change int) {
+	all := c.server.channels
+	if list == &c.patterns {
+		all = c.server.patterns
+	}
+	c.server.mu.Lock()
+	defer c.server.mu.Unlock()
+	all.count(change, name)
 }
 
 // confirm queues the confirmation of a change of the subscriptions. name is encoded.

@@ -79,36 +79,6 @@ func (c *client) role([]string) {
 	c.reply(appendList(resp.AppendBulk(resp.AppendArray(nil, 2), "sentinel"), c.server.cfg.Names...))
 }
 
-// info implements INFO [section ...].
-func (c *client) info(sections []string) {
-	v, ok := c.view("")
-	if !ok {
-		return
-	}
-	wanted := func(section string) bool {
-		return len(sections) == 0 || slices.ContainsFunc(sections, func(s string) bool {
-			return slices.Contains([]string{section, "all", "default", "everything"}, strings.ToLower(s))
-		})
-	}
-	var parts []string
-	if wanted("server") {
-		_, port := split(c.socket.LocalAddr().String())
-		parts = append(parts, fmt.Sprintf("# Server\r\nredis_version:%s\r\nredis_mode:sentinel\r\nrun_id:%s\r\ntcp_port:%s\r\n",
-			c.server.cfg.RedisVersion(), runID(v.self), port))
-	}
-	if wanted("clients") {
-		parts = append(parts, fmt.Sprintf("# Clients\r\nconnected_clients:%d\r\nmaxclients:%d\r\n", c.server.Clients(), c.server.cfg.MaxClients))
-	}
-	if wanted("sentinel") {
-		text := fmt.Sprintf("# Sentinel\r\nsentinel_masters:%d\r\nsentinel_tilt:0\r\n", len(c.server.cfg.Names))
-		for i, name := range c.server.cfg.Names {
-			text += fmt.Sprintf("master%d:name=%s,status=ok,address=%s,slaves=%d,sentinels=%d\r\n", i, name, v.Master.Addr, len(v.Nodes)-1, len(v.Nodes))
-		}
-		parts = append(parts, text)
-	}
-	c.reply(resp.AppendVerbatim(nil, strings.Join(parts, "\r\n")))
-}
-
 func appendMaster(b []byte, v view) []byte {
 	others := strconv.Itoa(len(v.Nodes) - 1)
 	return v.appendNode(b, v.name, v.Master.Addr, "master", v.Master,

@@ -164,3 +164,22 @@ func TestSubscriptionsAreBounded(t *testing.T) {
 	}
 	p.expect("PSUBSCRIBE *", "at most 64 subscriptions")
 }
+
+// Monitoring agents chart these counters, and Telegraf drops all of them if the uptime is missing.
+func TestInfoCounts(t *testing.T) {
+	s := start(t, 2)
+	first, second := connect(t, s), connect(t, s)
+	first.expect("SUBSCRIBE a b c", "a", "b", "c")
+	first.expect("UNSUBSCRIBE c d", "c", "d")
+	first.expect("PSUBSCRIBE *", "*")
+	second.expect("NONE", "-ERR")
+	second.expect("INFO all", "\r\nuptime_in_seconds:")
+	second.expect("INFO stats", "total_connections_received:2\r\ntotal_commands_processed:5\r\n")
+	second.expect("INFO stats", "total_net_input_bytes:88\r\n")
+	second.expect("INFO STATS", "evicted_clients:0\r\ntotal_error_replies:1\r\npubsub_channels:2\r\npubsub_patterns:1\r\n")
+	connect(t, s).expect("INFO stats", "evicted_clients:1\r\n")
+	s.Close()
+	if channels, patterns := s.subscribed(); channels+patterns != 0 {
+		t.Errorf("closed connections keep %d channels and %d patterns", channels, patterns)
+	}
+}

@@ -13,6 +13,7 @@ import (
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/failover"
 	"github.com/quorddb/quord/internal/front/secure"
+	"github.com/quorddb/quord/internal/front/traffic"
 	"github.com/quorddb/quord/internal/redis/eval"
 )
 
@@ -48,6 +49,9 @@ type Server struct {
 	commands map[string]handler
 	specs    []*eval.Spec   // of commands
 	running  sync.WaitGroup // connections; Add only under mu while not closed
+	started  time.Time
+	counted  counters
+	rates    traffic.Rates
 
 	mu       sync.Mutex
 	state    *failover.State // guarded by mu
@@ -57,6 +61,8 @@ type Server struct {
 	down     downTimes       // guarded by mu: of the nodes in named; replaced, never changed
 	changed  chan struct{}   // guarded by mu: closed when state is replaced
 	clients  list.List       // guarded by mu: of *client, by the time of their latest command
+	channels topics          // guarded by mu
+	patterns topics          // guarded by mu
 	lastID   int64           // guarded by mu
 	closed   bool            // guarded by mu
 }
@@ -64,7 +70,10 @@ type Server struct {
 // New returns a Server that closes all connections until Update tells it that the node serves.
 func New(cfg Config) *Server {
 	commands := newCommands()
-	return &Server{cfg: cfg, commands: commands, specs: specsOf(commands), state: &failover.State{}, changed: make(chan struct{})}
+	return &Server{
+		cfg: cfg, commands: commands, specs: specsOf(commands), started: time.Now(), state: &failover.State{}, changed: make(chan struct{}),
+		channels: topics{}, patterns: topics{},
+	}
 }
 
 // Update replaces the state, and has the subscribers told. It waits for no client.
@@ -164,10 +173,13 @@ func (s *Server) admit(conn net.Conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed || !s.state.Serving {
+		s.counted.rejected.Add(1)
 		conn.Close()
 		return
 	}
+	s.counted.accepted.Add(1)
 	if s.clients.Len() >= s.cfg.MaxClients {
+		s.counted.evicted.Add(1)
 		s.clients.Remove(s.clients.Front()).(*client).socket.Close()
 	}
 	s.lastID++
@@ -187,6 +199,8 @@ func (s *Server) admit(conn net.Conn) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.clients.Remove(c.element) // no effect if a new connection has replaced it
+		s.channels.count(-1, c.channels...)
+		s.patterns.count(-1, c.patterns...)
 	}()
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/front/operator"
 	"github.com/quorddb/quord/internal/front/process"
+	"github.com/quorddb/quord/internal/front/traffic"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -196,7 +197,7 @@ func (p *infoText) writeStats() {
 	for _, n := range m.Errors {
 		errors += n
 	}
-	commands, in, out := p.srv.rates.update(p.srv.cfg.Now(), &m)
+	commands, in, out := p.srv.rates.Update(p.srv.cfg.Now(), traffic.Counts{Commands: m.Commands, In: m.BytesIn, Out: m.BytesOut})
 	refused := p.srv.users.Refusals.Counts()
 	trackedKeys, trackedItems, trackedPrefixes := p.srv.readers.totals()
 	p.lines("instantaneous_ops_per_sec", int64(commands), "instantaneous_input_kbps", fmt.Sprintf("%.2f", in/1024),

@@ -201,22 +201,6 @@ func TestPauseIsBounded(t *testing.T) {
 	}
 }
 
-// Dashboards show rates, which INFO measures between two calls.
-func TestRates(t *testing.T) {
-	var r rates
-	at := time.Unix(100, 0)
-	r.update(at, &Metrics{Commands: 10, BytesIn: 100})
-	if ops, in, _ := r.update(at.Add(2*time.Second), &Metrics{Commands: 30, BytesIn: 300}); ops != 10 || in != 100 {
-		t.Errorf("%v commands and %v bytes a second", ops, in)
-	}
-	if ops, _, _ := r.update(at.Add(2500*time.Millisecond), &Metrics{Commands: 1000}); ops != 10 {
-		t.Errorf("%v commands a second soon after the last call", ops)
-	}
-	if ops, _, _ := r.update(at.Add(4*time.Second), &Metrics{Commands: 6}); ops != 3 {
-		t.Errorf("%v commands a second after CONFIG RESETSTAT", ops)
-	}
-}
-
 // Programs tune Redis at their start, and stop if that fails. But OK must promise nothing that Quord does not keep.
 func TestTuningSettingsAreAccepted(t *testing.T) {
 	c := newTestServer(t, Config{}, newFakeNode(t, 1)).dial()

@@ -19,6 +19,7 @@ import (
 	"github.com/quorddb/quord/internal/front/latency"
 	"github.com/quorddb/quord/internal/front/operator"
 	"github.com/quorddb/quord/internal/front/report"
+	"github.com/quorddb/quord/internal/front/traffic"
 	"github.com/quorddb/quord/internal/front/usage"
 	"github.com/quorddb/quord/internal/front/users"
 	"github.com/quorddb/quord/internal/redis/eval"
@@ -81,7 +82,7 @@ type Server struct {
 	slowlog         slowlog
 	latency         latency.Recorder
 	spikes          spikes
-	rates           rates
+	rates           traffic.Rates
 	couriers        couriers
 	topics          *topics
 	subscribed      atomic.Int64 // memory of all subscriptions, in bytes
