@@ -13,17 +13,31 @@ import (
 // leastGroups is the number of groups that a node reports at least. A group that is small on each node may be large in all.
 const leastGroups = 200
 
-func ownClients(all []admin.Connection, rows int) answer {
+// groupNames are what the connections of a group have in common.
+type groupNames struct{ host, user, name, library string }
+
+func namesOf(c *admin.Connection) groupNames {
+	host, _, err := net.SplitHostPort(c.Addr)
+	if err != nil {
+		host = c.Addr
+	}
+	return groupNames{host, c.User, shortened(c.Name, maxName), shortened(c.Library, maxName)}
+}
+
+func (n groupNames) group() admin.ClientGroup {
+	return admin.ClientGroup{Host: n.host, User: n.user, Name: n.name, Library: n.library}
+}
+
+// ownClients describes the open connections, and the loads of the closed ones.
+func ownClients(all []admin.Connection, closed []admin.ClientGroup, rows int) answer {
 	rows = min(rows, MaxCount)
 	groups := make([]admin.ClientGroup, len(all))
 	var earlierTool *admin.Connection
 	for i := range all {
 		c := &all[i]
-		c.Name, c.Library = shortened(c.Name, maxName), shortened(c.Library, maxName)
-		groups[i] = admin.ClientGroup{Host: c.Addr, User: c.User, Name: c.Name, Library: c.Library, Connections: 1, Commands: c.Commands, Load: c.Load}
-		if host, _, err := net.SplitHostPort(c.Addr); err == nil {
-			groups[i].Host = host
-		}
+		groups[i] = namesOf(c).group()
+		groups[i].Connections, groups[i].Commands, groups[i].Load = 1, c.Commands, c.Load
+		c.Name, c.Library = groups[i].Name, groups[i].Library
 		if c.Blocked {
 			groups[i].Blocked = 1
 		}
@@ -32,7 +46,7 @@ func ownClients(all []admin.Connection, rows int) answer {
 			earlierTool = &found
 		}
 	}
-	groups = largestGroups(groups, len(groups))
+	groups = largestGroups(append(groups, closed...), len(groups)+len(closed))
 	return answer{
 		Total: len(all), EarlierTool: earlierTool,
 		Groups: firstAndCostliest(groups, max(rows, leastGroups), groupLoad), Connections: firstAndCostliest(busiest(all, len(all)), rows, connectionLoad),
@@ -57,9 +71,9 @@ func firstAndCostliest[T any](list []T, n int, load func(T) admin.Load) []T {
 // largestGroups adds up the groups that have the same names, and returns the n largest ones.
 func largestGroups(parts []admin.ClientGroup, n int) []admin.ClientGroup {
 	var sums []admin.ClientGroup
-	positions := map[[4]string]int{}
+	positions := map[groupNames]int{}
 	for _, p := range parts {
-		names := [4]string{p.Host, p.User, p.Name, p.Library}
+		names := groupNames{p.Host, p.User, p.Name, p.Library}
 		at, known := positions[names]
 		if !known {
 			positions[names], sums = len(sums), append(sums, p)
@@ -104,6 +118,7 @@ func (r *Reports) Clients(ctx context.Context, v Viewer, count int) (admin.Clien
 	}
 	groups := largestGroups(out.Groups, len(out.Groups))
 	out.Costliest, out.CostliestConnections = costliest(groups, count, groupLoad), costliest(out.Connections, count, connectionLoad)
+	groups = slices.DeleteFunc(groups, func(g admin.ClientGroup) bool { return g.Connections == 0 })
 	out.Groups, out.Connections = first(groups, count), busiest(out.Connections, count)
 	return out, nil
 }

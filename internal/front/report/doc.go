@@ -4,7 +4,9 @@
 // The nodes exchange questions and answers as JSON (questions.go). Fields are only added, so nodes of different versions understand
 // each other. A node of a release without this package answers with an error in RESP, and is named as missing.
 //
-// Cost: a node sends nothing until a user asks or makes a change. Ordinary commands do not pass this package.
+// Cost: a node sends nothing until a user asks or makes a change. Ordinary commands do not pass this package, and a
+// connection only when it closes.
 //
-// Concurrency: any goroutine may use Reports. At most one goroutine tells the other nodes of changes. Changes.mu is a leaf.
+// Concurrency: any goroutine may use Reports. At most one goroutine tells the other nodes of changes. Changes.mu and Loads.mu
+// are leaves.
 package report

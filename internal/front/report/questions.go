@@ -45,6 +45,7 @@ type Config struct {
 // Reports asks the other nodes, and answers them.
 type Reports struct {
 	Changes Changes
+	Loads   Loads
 
 	cfg Config
 }
@@ -53,6 +54,7 @@ type Reports struct {
 func New(cfg Config) *Reports {
 	r := &Reports{cfg: cfg}
 	r.Changes.cfg = &r.cfg
+	r.Loads.periods = [2]period{newPeriod(cfg.Now()), newPeriod(cfg.Now())}
 	return r
 }
 
@@ -96,7 +98,7 @@ func (r *Reports) answer(q question) answer {
 	case q.Slowlog != nil && q.Slowlog.Count > 0:
 		return ownSlowlog(r.cfg.Slow(), *q.Slowlog)
 	case q.Clients > 0:
-		return ownClients(r.cfg.Connections(), q.Clients)
+		return ownClients(r.cfg.Connections(), r.Loads.closedGroups(r.cfg.Now()), q.Clients)
 	case q.Changes != nil:
 		return answer{Changes: r.Changes.answer(q.Changes)}
 	}

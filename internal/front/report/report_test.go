@@ -301,3 +301,41 @@ func TestClientsRankByTheirCost(t *testing.T) {
 		t.Errorf("%+v, %v", got, err)
 	}
 }
+
+// A program that connects for each request is as costly as one that keeps its connection, also among many other names.
+func TestClosedConnectionsKeepTheirLoad(t *testing.T) {
+	began := time.Unix(100, 0)
+	now := began
+	r := New(Config{
+		Now: func() time.Time { return now }, Ring: func(context.Context) (admin.Ring, error) { return admin.Ring{}, nil },
+		Ask: func([]byte, time.Duration) map[string][]byte { return nil }, Connections: func() []admin.Connection { return nil },
+	})
+	check := func(after time.Duration, want ...admin.ClientGroup) {
+		t.Helper()
+		now = began.Add(after)
+		got, err := r.Clients(t.Context(), viewer(t, "+@all"), 2)
+		if err != nil || !slices.Equal(got.Costliest, want) || len(got.Groups)+got.Total > 0 {
+			t.Errorf("after %v the clients are %+v, want the costliest %+v: %v", after, got, want, err)
+		}
+	}
+	group := func(name string, commands, work int64) admin.ClientGroup {
+		return admin.ClientGroup{Host: "10.0.0.1", Name: name, Load: admin.Load{CommandsPerSecond: commands, WorkMicrosPerSecond: work}}
+	}
+	for port := range 100 {
+		r.Loads.AddClosed(&admin.Connection{Addr: fmt.Sprint("10.0.0.1:", port), Name: "php"}, [2]Counts{1: {Commands: 1, Work: 20 * time.Millisecond}})
+	}
+	for i := range maxClosedGroups - 1 + 1000 {
+		r.Loads.AddClosed(&admin.Connection{Addr: "10.0.0.1:1", Name: fmt.Sprint(i)}, [2]Counts{1: {Commands: 1}})
+	}
+	for i := range 3 * maxClosedGroups {
+		r.Loads.AddClosed(&admin.Connection{Addr: fmt.Sprint(i)}, [2]Counts{1: {Bytes: 1}})
+	}
+	if n := len(r.Loads.periods[1].closed); n > 2*maxClosedGroups+1 {
+		t.Errorf("a period has %d groups", n)
+	}
+	check(10*time.Second, group("php", 10, 200_000), group("", 100, 0))
+	r.Loads.BeginPeriod(now)
+	check(20*time.Second, group("php", 5, 100_000), group("", 50, 0))
+	r.Loads.BeginPeriod(now)
+	check(21 * time.Second)
+}

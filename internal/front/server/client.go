@@ -134,22 +134,27 @@ func (c *session) describe(now time.Time) string {
 		c.rights.name(), redirect, c.resp.Load(), libName, libVer, c.in.Load(), c.out.Load(), c.commands.Load(), capabilities)
 }
 
+// names returns the fields by which a report groups the session. c.mu is held.
+func (c *session) names() admin.Connection {
+	return admin.Connection{Addr: c.addr, User: c.rights.name(), Name: c.name, Library: strings.TrimSpace(c.libName + " " + c.libVer)}
+}
+
 // connections describes all sessions for a report.
 func (s *Server) connections() []admin.Connection {
 	sessions, now := s.all(), s.cfg.Now()
-	list := make([]admin.Connection, len(sessions))
+	list, covered := make([]admin.Connection, len(sessions)), s.reports.Loads.Covered(now)
 	for i, c := range sessions {
 		c.mu.Lock()
-		name, library, load := c.name, strings.TrimSpace(c.libName+" "+c.libVer), c.load(now)
+		d := c.names()
+		d.Load = c.counts().Since(c.periods[0]).Over(covered)
 		c.mu.Unlock()
-		list[i] = admin.Connection{
-			ID: c.id, Addr: c.addr, User: c.rights.name(), Name: name, Library: library, Database: int(c.database.Load()),
-			AgeSec: int64(max(0, now.Sub(c.since)).Seconds()), IdleSec: int64(max(0, now.Sub(time.Unix(0, c.active.Load()))).Seconds()),
-			Blocked: c.blocked.Load() != nil, Commands: c.commands.Load(), BytesIn: c.in.Load(), BytesOut: c.out.Load(), Load: load,
-		}
+		d.ID, d.Database, d.Blocked = c.id, int(c.database.Load()), c.blocked.Load() != nil
+		d.AgeSec, d.IdleSec = int64(max(0, now.Sub(c.since)).Seconds()), int64(max(0, now.Sub(time.Unix(0, c.active.Load()))).Seconds())
+		d.Commands, d.BytesIn, d.BytesOut = c.commands.Load(), c.in.Load(), c.out.Load()
 		if e := c.last.Load(); e != nil {
-			list[i].LastCommand = e.name
+			d.LastCommand = e.name
 		}
+		list[i] = d
 	}
 	return list
 }

@@ -2,14 +2,13 @@ package server
 
 import (
 	"context"
-	"math"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/front/latency"
+	"github.com/quorddb/quord/internal/front/report"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/worklog"
@@ -115,24 +114,19 @@ func (c *session) countCost(k *call, bytes int) {
 	c.srv.hot.CountCost(&c.costs, int64(bytes), int64(k.work), uses...)
 }
 
-// totals are the counts of a session at an age.
-type totals struct {
-	age                   time.Duration
-	commands, bytes, work int64
+// counts returns what a session has cost since its beginning.
+func (c *session) counts() report.Counts {
+	return report.Counts{Commands: c.commands.Load(), Bytes: c.in.Load() + c.out.Load(), Work: time.Duration(c.work.Load())}
 }
 
-func (c *session) totals(now time.Time) totals {
-	return totals{now.Sub(c.since), c.commands.Load(), c.in.Load() + c.out.Load(), c.work.Load()}
-}
-
-// load returns the rates of a session since the last period but one began. c.mu is held.
-func (c *session) load(now time.Time) admin.Load {
-	t, before := c.totals(now), c.periods[0]
-	seconds := max(t.age-before.age, time.Second).Seconds()
-	rate := func(n int64) int64 { return int64(math.Round(float64(n) / seconds)) }
-	return admin.Load{
-		CommandsPerSecond: rate(t.commands - before.commands), BytesPerSecond: rate(t.bytes - before.bytes),
-		WorkMicrosPerSecond: rate((t.work - before.work) / 1000),
+// keepLoad lets the load of an ended session count for its group. Programs such as PHP connect for each request.
+func (c *session) keepLoad() {
+	c.mu.Lock()
+	counts := [2]report.Counts{c.periods[1].Since(c.periods[0]), c.counts().Since(c.periods[1])}
+	names := c.names()
+	c.mu.Unlock()
+	if c.authenticated {
+		c.srv.reports.Loads.AddClosed(&names, counts)
 	}
 }
 
@@ -152,9 +146,10 @@ func (s *Server) Measure(ctx context.Context) {
 
 func (s *Server) beginPeriod(now time.Time) {
 	s.latency.Tick()
+	s.reports.Loads.BeginPeriod(now)
 	for _, c := range s.all() {
 		c.mu.Lock()
-		c.periods = [2]totals{c.periods[1], c.totals(now)}
+		c.periods = [2]report.Counts{c.periods[1], c.counts()}
 		c.mu.Unlock()
 	}
 }

@@ -252,6 +252,7 @@ func (s *Server) admit(conn net.Conn, at addressKind) {
 		if !c.serve() {
 			return false
 		}
+		c.keepLoad()
 		s.mu.Lock()
 		s.removeSession(c)
 		s.mu.Unlock()
