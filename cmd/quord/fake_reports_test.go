@@ -22,7 +22,7 @@ func fakeReport(args []string) []byte {
 			Connections: []admin.Connection{{Node: fakeID, LastCommand: "blpop", Blocked: true}},
 		})
 	}
-	u := admin.Usage{Share: 0.05, Missing: []admin.MissingNode{dead}, Databases: []admin.PrefixUsage{
+	u := admin.Usage{Share: 0.05, MostKeys: 50, Missing: []admin.MissingNode{dead}, Databases: []admin.PrefixUsage{
 		{Keys: 1000, Bytes: 4 << 20, Measured: 50, Children: []admin.PrefixUsage{{Prefix: "a\n:", Keys: 600, Bytes: 3 << 20, Measured: 30}}},
 	}}
 	if slices.Contains(args, "rare:") {

@@ -28,7 +28,7 @@ func (a *app) usage() *cobra.Command {
 	t := a.targetFlags(cmd)
 	t.databaseFlag(cmd, -1, "only this database; -1 is all")
 	cmd.Flags().IntVar(&depth, "depth", usage.DefaultDepth, "the levels of the tree")
-	cmd.Flags().IntVar(&sample, "sample", usage.DefaultSample, "about how many `keys` are read, with or without the prefix")
+	cmd.Flags().IntVar(&sample, "sample", usage.DefaultSample, "about the most `keys` with the prefix that are measured")
 	cmd.RunE = func(cmd *cobra.Command, given []string) error {
 		prefix := strings.Join(given, "")
 		if err := errors.Join(checkRange("--depth", depth, usage.MaxDepth), checkRange("--sample", sample, usage.MaxSample)); err != nil {
@@ -62,7 +62,11 @@ func (a *app) usage() *cobra.Command {
 
 func printUsage(w io.Writer, u admin.Usage) error {
 	if u.Share < 1 {
-		fmt.Fprintf(w, "estimated from a sample: %.3g%% of the largest database\n\n", 100*u.Share)
+		fmt.Fprintf(w, "estimated from a sample: %.3g%% of the largest database\n", 100*u.Share)
+		if u.MostKeys > 0 {
+			fmt.Fprintf(w, "the --memory of this node limits a sample to %d keys\n", u.MostKeys)
+		}
+		fmt.Fprintln(w)
 	}
 	if len(u.Databases) == 0 && len(u.MissingTablets) > 0 {
 		return nil

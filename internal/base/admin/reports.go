@@ -50,6 +50,7 @@ type Clients struct {
 	Groups      []ClientGroup `json:"groups"`
 	Connections []Connection  `json:"connections"`
 	// Costliest has the groups that have a load, and CostliestConnections the connections. Both begin with the highest Load.Cost.
+	// The load of a group includes its closed connections.
 	Costliest            []ClientGroup `json:"costliest"`
 	CostliestConnections []Connection  `json:"costliest_connections"`
 	Missing              []MissingNode `json:"missing_nodes"`
@@ -92,8 +93,11 @@ type Connection struct {
 type Usage struct {
 	// Databases has the root of a tree for each database with such keys.
 	Databases []PrefixUsage `json:"databases"`
-	// Share is the part of the largest database that was measured. Below 1, the numbers of keys and bytes may be estimates.
-	Share          float64         `json:"share"`
+	// Share is the part of the selected keys that was measured, in the database with the least part. Below 1, the numbers of keys and
+	// bytes may be estimates.
+	Share float64 `json:"share"`
+	// MostKeys is set if the node's memory has limited the sample to so many keys.
+	MostKeys       int             `json:"most_keys,omitempty"`
 	MissingTablets []MissingTablet `json:"missing_tablets"`
 	// Missing names the members that are not up. Other replicas answer for them, unless tablets are missing too.
 	Missing []MissingNode `json:"missing_nodes"`

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -35,6 +36,7 @@ type lane struct {
 	database uint8
 	cursor   uint64
 	end      uint16
+	match    []byte
 	count    int64 // for the next call
 }
 
@@ -50,11 +52,13 @@ type scan struct {
 	Options
 	node fanout.Host
 
+	match []byte // for the prefix, or nil
+
+	keys   [record.Databases]int64   // with or without the prefix
 	shares [record.Databases]float64 // the part of each database's keys that is in the sample
 	lanes  []*lane
 	// seen holds the hashes of the sample. A call may return keys of the next lane, and a move may show a key twice.
 	seen       [record.Databases]map[uint64]bool
-	sampled    int
 	wanted     []*wanted
 	measured   [record.Databases][]key
 	failed     map[uint32]string // the reason for each tablet that has failed
@@ -66,11 +70,23 @@ func newScan(node fanout.Host, o Options) *scan {
 	for database := range s.seen {
 		s.seen[database] = map[uint64]bool{}
 	}
+	if o.Prefix != "" {
+		s.match = []byte(Pattern(o.Prefix))
+	}
 	return s
 }
 
+// sampled returns the number of keys in the sample.
+func (s *scan) sampled() (n int) {
+	for _, hashes := range s.seen {
+		n += len(hashes)
+	}
+	return n
+}
+
 // plan counts the keys of the databases, and makes lanes for those that have keys in a tablet. It asks no tablet that has failed.
-func (s *scan) plan(databases []uint8) (keys [record.Databases]int64) {
+func (s *scan) plan(databases []uint8) {
+	clear(s.keys[:])
 	tablets := slices.DeleteFunc(fanout.Tablets(s.node.Slots()), func(t slot.Range) bool { return s.failed[t.Tablet()] != "" })
 	fanout.Each(s.node, tablets, request.NewCommand(command.Len()...), func(ended []*request.Request) bool {
 		for _, r := range ended {
@@ -81,13 +97,12 @@ func (s *scan) plan(databases []uint8) (keys [record.Databases]int64) {
 			}
 			for _, database := range databases {
 				n := counts[database].Keys
-				keys[database] += n
+				s.keys[database] += n
 				s.addLanes(database, slot.Range{First: uint16(r.Tablet), End: r.TabletEnd}, n)
 			}
 		}
 		return true
 	})
-	return keys
 }
 
 // sharesOf divides a sample evenly between the databases. A small one is measured whole, and leaves the rest of its part to the others.
@@ -109,12 +124,12 @@ func sharesOf(sample int, keys [record.Databases]int64) (shares [record.Database
 	return shares
 }
 
-// firstCount returns the number of keys for a lane's first call in a slot: a few more than the sample has of an average slot.
+// firstCount returns the number of keys for a lane's first call in a slot: a few more than an average slot has below the threshold.
 func (s *scan) firstCount(database uint8) int64 {
 	if s.shares[database] == 1 {
 		return maxCount
 	}
-	return min(2+int64(s.Sample)/int64(slot.All.End), maxCount)
+	return min(2+int64(s.shares[database]*float64(s.keys[database]))/int64(slot.All.End), maxCount)
 }
 
 // addLanes divides the slots of a tablet that has some keys. One call covers a tablet with few.
@@ -124,7 +139,7 @@ func (s *scan) addLanes(database uint8, tablet slot.Range, keys int64) {
 		width = tablet.End - tablet.First
 	}
 	for first := tablet.First; keys > 0 && first < tablet.End; first += width {
-		s.lanes = append(s.lanes, &lane{database: database, cursor: command.Cursor(first, 0), end: min(first+width, tablet.End)})
+		s.lanes = append(s.lanes, &lane{database: database, cursor: command.Cursor(first, 0), end: min(first+width, tablet.End), match: s.match})
 	}
 }
 
@@ -139,7 +154,7 @@ func (s *scan) run(ctx context.Context, late string) {
 			s.giveUp(late)
 		case s.Abandoned != nil && s.Abandoned():
 			s.giveUp("the connection is closing")
-		case s.sampled > 2*s.Sample+roundLanes*maxCount:
+		case s.sampled() > 2*s.Sample+roundLanes*maxCount:
 			s.giveUp("the cluster has far more keys than at the beginning of the measurement")
 		case len(s.wanted) >= gathered || len(s.lanes) == 0:
 			s.measure()
@@ -147,6 +162,42 @@ func (s *scan) run(ctx context.Context, late string) {
 			s.advance()
 		}
 	}
+}
+
+// widen makes another pass with larger shares, up to some limits, if the sample has room for many more keys. It reports whether it has
+// finished one. After an unfinished pass the former sample holds.
+func (s *scan) widen(ctx context.Context, databases []uint8, limits [record.Databases]float64) bool {
+	var selected [record.Databases]int64 // a high estimate, so that the sample does not overflow
+	for database, share := range s.shares {
+		n := float64(len(s.seen[database]))
+		if share < 1 {
+			n = (n + 3*math.Sqrt(n) + 4) / share
+		}
+		selected[database] = int64(n)
+	}
+	wider, pays := sharesOf(s.Sample, selected), false
+	for database, share := range s.shares {
+		wider[database] = max(share, min(wider[database], limits[database]))
+		pays = pays || share < 1 && wider[database] >= min(2*share, 1)
+	}
+	if !pays || len(s.unfinished) > 0 {
+		return false
+	}
+	shares, measured := s.shares, s.measured
+	s.plan(slices.DeleteFunc(slices.Clone(databases), func(database uint8) bool { return wider[database] == shares[database] }))
+	s.shares = wider
+	s.run(ctx, "")
+	if len(s.unfinished) > 0 {
+		s.shares, s.measured = shares, measured
+		clear(s.unfinished)
+		return false
+	}
+	for database, keys := range s.measured {
+		for i := range keys {
+			keys[i].weight = min(keys[i].weight, 1/wider[database]) // the largest collection stands only for itself
+		}
+	}
+	return true
 }
 
 // runAgain finds the keys that have moved behind the scan, in their new slots. It does nothing if the scan has given up.
@@ -212,12 +263,8 @@ func (s *scan) scanned(l *lane, tablet slot.Range, reply []byte) (more bool, err
 // found adds a key to the sample, in which it stands for weight keys.
 func (s *scan) found(database uint8, name []byte, weight float64) {
 	hash := record.HashOf(name)
-	if s.seen[database][hash] {
-		return
-	}
-	s.seen[database][hash] = true
-	s.sampled++
-	if s.selects(database, name) {
+	if !s.seen[database][hash] && s.selects(database, name) {
+		s.seen[database][hash] = true
 		s.wanted = append(s.wanted, &wanted{database: database, name: slices.Clone(name), weight: weight})
 	}
 }
@@ -248,7 +295,7 @@ func (l *lane) tablet(slots *slot.Map) uint32 {
 }
 
 func (l *lane) command() request.Command {
-	return inDatabase(l.database, (&eval.ScanOptions{Cursor: l.cursor, Count: l.count}).Command()...)
+	return inDatabase(l.database, (&eval.ScanOptions{Cursor: l.cursor, Count: l.count, Match: l.match}).Command()...)
 }
 
 func (l *lane) isMoving(*slot.Map) bool { return false }

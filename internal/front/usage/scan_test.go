@@ -2,6 +2,7 @@ package usage
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -71,8 +72,8 @@ func TestMemoryBoundsTheSample(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		node := &endsAtThePlan{cancel: cancel}
 		u, err := New(node, memory).Measure(ctx, node, Options{Sample: MaxSample, Lists: func(uint8) error { return nil }})
-		if err != nil || u.Share != share {
-			t.Errorf("with %d bytes the share is %v, want %v: %v", memory, u.Share, share, err)
+		if err != nil || u.Share != share || u.MostKeys != int(share*MaxSample)%MaxSample {
+			t.Errorf("with %d bytes the usage is %+v, want the share %v: %v", memory, u, share, err)
 		}
 	}
 }
@@ -103,5 +104,37 @@ func TestAMeasurementFollowsASplit(t *testing.T) {
 	s.run(t.Context(), "")
 	if m := s.measured[0]; len(m) != 2 || m[0].bytes != slot.Count/2 || m[1].bytes != 0 || len(s.missing()) > 0 {
 		t.Errorf("measured are %+v, and missing are %+v", m, s.missing())
+	}
+}
+
+// hasNoPrefix has a million keys in its first tablet, and none of them has the prefix. It ends the measurement after some passes.
+type hasNoPrefix struct {
+	twoTablets
+	passes int
+	cancel func()
+}
+
+func (*hasNoPrefix) Slots() *slot.Map { return slot.Uniform(1) }
+
+func (n *hasNoPrefix) TryRead(at time.Duration, r *request.Request) bool {
+	if string(r.Commands[0].Args[0]) == "_scan" {
+		r.Replies = slices.Repeat([][]byte{[]byte("*2\r\n$1\r\n0\r\n*0\r\n")}, len(r.Commands))
+		return true
+	}
+	if n.passes--; n.passes < 0 {
+		n.cancel()
+	}
+	return n.twoTablets.TryRead(at, r)
+}
+
+// Neither the node's memory nor the other keys cut the search for a rare prefix short. If the time is over, the first estimate holds.
+func TestTheSearchForAPrefixWidens(t *testing.T) {
+	for passes, share := range map[int]float64{1: 0.05, 2: 1} {
+		ctx, cancel := context.WithCancel(t.Context())
+		node := &hasNoPrefix{passes: passes, cancel: cancel}
+		u, err := New(node, 0).Measure(ctx, node, Options{Prefix: "jobs:", Sample: MaxSample, Lists: func(uint8) error { return nil }})
+		if err != nil || u.Share != share || len(u.MissingTablets) > 0 {
+			t.Errorf("with time for %d passes the usage is %+v, want the share %v: %v", passes, u, share, err)
+		}
 	}
 }

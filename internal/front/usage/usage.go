@@ -3,6 +3,7 @@
 // It reads the tablets as SCAN and MEMORY USAGE do, so it needs nothing new of the other nodes, and counts as no access for eviction.
 // Of many keys it measures a sample: those whose hash is below a threshold. Each key has the same chance, also if one slot holds most
 // of them. The store orders the keys of a slot by that hash, so a scan reads the beginning of each slot and skips the rest (scan.go).
+// If few of these keys have the prefix, further passes raise the threshold until the sample has enough of them.
 //
 // A sample may miss a few huge keys. The largest collection that the status knows is therefore always measured.
 //
@@ -33,6 +34,10 @@ const (
 	MaxPrefix = 128
 )
 
+// namesPerKey bounds the search for the keys of a prefix. A pass reads so many names for each key of the sample, or of the default one
+// if that is larger.
+const namesPerKey = 40
+
 // Timeout bounds QUORD.USAGE.
 const Timeout = time.Minute
 
@@ -41,7 +46,7 @@ type Options struct {
 	Prefix string
 	// Database is -1 for all.
 	Database int
-	// Depth is the number of levels below the root. Sample is about the number of keys to read, with or without the prefix.
+	// Depth is the number of levels below the root. Sample is about the most keys with the prefix that are measured.
 	Depth, Sample int
 	// Lists reports whether the user may list the keys of a database, and Reads whether it may know a key.
 	Lists func(database uint8) error
@@ -119,18 +124,26 @@ func (m *Meter) Measure(ctx context.Context, h fanout.Host, o Options) (admin.Us
 	if err != nil {
 		return admin.Usage{}, fmt.Errorf("ask for the largest collection: %w", err)
 	}
-	o.Sample = min(o.Sample, m.most)
+	asked := o.Sample
+	o.Sample = min(asked, m.most)
 	s, layout := newScan(h, o), h.Slots().Layout()
-	s.shares = sharesOf(o.Sample, s.plan(databases))
+	s.plan(databases)
+	s.shares = sharesOf(o.Sample, s.keys)
 	if c := status.LargestCollection; c != nil && slices.Contains(databases, uint8(c.Database)) {
 		s.found(uint8(c.Database), []byte(c.Key), 1)
 	}
 	s.run(ctx, "the time for the measurement is over")
+	limits := sharesOf(namesPerKey*max(asked, DefaultSample), s.keys)
+	for s.widen(ctx, databases, limits) {
+	}
 	if layout.IsMoving() || layout.Number() != h.Slots().Layout().Number() {
 		s.runAgain(ctx, databases)
 	}
 
 	u := admin.Usage{Databases: []admin.PrefixUsage{}, Share: slices.Min(s.shares[:]), MissingTablets: s.missing(), Missing: []admin.MissingNode{}}
+	if u.Share < 1 && asked > m.most {
+		u.MostKeys = m.most
+	}
 	for _, database := range databases {
 		if keys := s.measured[database]; len(keys) > 0 {
 			u.Databases = append(u.Databases, tree(keys, int(database), o.Prefix, o.Depth))
@@ -165,6 +178,11 @@ func (o *Options) databases() (allowed []uint8, err error) {
 func (o *Options) selects(database uint8, key []byte) bool {
 	return bytes.HasPrefix(key, []byte(o.Prefix)) && o.Reads(database, key)
 }
+
+var escapeGlob = strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`, "]", `\]`)
+
+// Pattern returns the pattern of SCAN for the keys with a prefix.
+func Pattern(prefix string) string { return escapeGlob.Replace(prefix) + "*" }
 
 // threshold returns the highest hash of the keys in a sample that has a share of all.
 func threshold(share float64) uint64 {
