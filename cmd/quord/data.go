@@ -45,7 +45,7 @@ func (a *app) get() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "get KEY",
 		Short: "Print the value of a key",
-		Long: "Print the value of a key, byte for byte. On a terminal a newline follows, and a value with control characters is quoted.\n" +
+		Long: "Print the value of a key, byte for byte. On a terminal a newline follows, and a value that is not plain text is quoted.\n" +
 			"If the key does not exist, the exit code is 1.",
 		Example: "  quord get greeting --db 3",
 		Args:    args(cobra.ExactArgs(1)),
@@ -166,7 +166,7 @@ func (a *app) scan() *cobra.Command {
 		Short: "Print the keys, one a line",
 		Long: "Print all keys of a database, one per line, in no particular order. A key that exists during the whole\n" +
 			"scan is printed at least once; other keys may be missing. While nodes join or leave, a key may be printed twice.\n" +
-			"With --json each line is an object, which supports binary keys. On a terminal, keys with control characters are quoted.",
+			"With --json each line is an object, which supports binary keys. On a terminal, keys that are not plain text are quoted.",
 		Example: "  quord scan --match 'user:*' --count 10",
 		Args:    args(cobra.NoArgs),
 	}

@@ -11,10 +11,12 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/visible"
 	"github.com/quorddb/quord/internal/cli/client"
 )
 
@@ -86,14 +88,18 @@ func (a *app) hintsList() *cobra.Command {
 const shownCommand = 60
 
 func shortCommand(h *admin.RejectedHint) string {
-	text := []rune(strings.Join(h.Command, " "))
+	words := make([]string, len(h.Command))
+	for i, arg := range h.Command {
+		words[i] = visible.Word(visible.Prefix(arg, utf8.UTFMax*shownCommand))
+	}
+	text := []rune(strings.Join(words, " "))
 	if h.Base64 {
 		text = append([]rune("base64: "), text...)
 	}
 	if len(text) > shownCommand {
 		text = append(text[:shownCommand-1], '…')
 	}
-	return printable(string(text))
+	return string(text)
 }
 
 func (a *app) hintsExport() *cobra.Command {

@@ -3,9 +3,9 @@ package main
 import (
 	"fmt"
 	"io"
-	"strings"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/visible"
 	"github.com/quorddb/quord/internal/serving/hot"
 )
 
@@ -17,7 +17,7 @@ func printHotKeys(w io.Writer, keys []admin.HotKey) {
 	for _, k := range keys[:min(len(keys), shown)] {
 		name := printable(k.Key)
 		if len(k.Key) > shownBytes {
-			name = printable(strings.ToValidUTF8(k.Key[:shownBytes], "")) + "..."
+			name = printable(visible.Prefix(k.Key, shownBytes)) + "..."
 		}
 		fmt.Fprintf(w, "%-8s %s with %s and %s a second", label, name, plural(k.ReadsPerSecond, "read"), plural(k.WritesPerSecond, "write"))
 		if k.BytesPerSecond > 0 {

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/visible"
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/writerkey"
 )
@@ -41,7 +42,7 @@ func (a *app) ledgerAdd() *cobra.Command {
 	t := a.targetFlags(cmd)
 	dryRun := cmd.Flags().Bool("dry-run", false, "only show which keys the ledger would have")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		effect := fmt.Sprintf("every key that begins with %q would take only signed writes, in all databases, provided that none exists yet", args[0])
+		effect := fmt.Sprintf("every key that begins with %s would take only signed writes, in all databases, provided that none exists yet", visible.Quoted(args[0]))
 		if *dryRun {
 			defer a.nameCost(ledgerStep, "")
 			if t.asJSON {

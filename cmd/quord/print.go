@@ -11,10 +11,11 @@ import (
 	"sync"
 	"text/tabwriter"
 	"time"
-	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
+
+	"github.com/quorddb/quord/internal/base/visible"
 )
 
 func jsonFlag(cmd *cobra.Command, into *bool) {
@@ -47,13 +48,8 @@ func isTerminal(stream any) bool {
 
 func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
 
-// printable returns data for output on a terminal. It quotes data with control characters.
-func printable(data string) string {
-	if data == "" || !utf8.ValidString(data) || strings.ContainsFunc(data, isControl) {
-		return fmt.Sprintf("%q", data)
-	}
-	return data
-}
+// printable returns data for output on a terminal. It quotes data that is not plain text.
+func printable(data string) string { return visible.Text(data) }
 
 // short returns the first characters of an id. Subcommands accept such a prefix.
 func short(id string) string { return id[:min(8, len(id))] }

@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/visible"
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/moment"
 	"github.com/quorddb/quord/internal/front/report"
@@ -109,10 +109,7 @@ func millisText(micros int64) string { return fmt.Sprintf("%.1f ms", float64(mic
 func commandText(c admin.SlowCommand) string {
 	var words []string
 	for _, arg := range c.Args {
-		if strings.ContainsAny(arg, ` "`) {
-			arg = strconv.Quote(arg)
-		}
-		words = append(words, printable(arg))
+		words = append(words, visible.Word(arg))
 	}
 	if c.Hidden {
 		words = append(words, "(arguments hidden)")

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/visible"
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/node/config"
 )
@@ -138,7 +139,7 @@ func printFamilies(w io.Writer, f *admin.FamilyStatus) {
 	}
 	var names []string
 	for _, p := range f.Proposed[:min(len(f.Proposed), shown)] {
-		names = append(names, fmt.Sprintf("%q (%.0f/s)", p.Prefix, p.CommandsPerSecond))
+		names = append(names, fmt.Sprintf("%s (%.0f/s)", visible.Quoted(p.Prefix), p.CommandsPerSecond))
 	}
 	if len(names) > 0 {
 		fmt.Fprintf(w, "related  commands use several keys of %s together: %s\n", strings.Join(names, ", "), f.Advice)
@@ -152,7 +153,7 @@ func keyspaceNames(names []admin.KeyspaceName) string {
 		if n.Prefix == "" {
 			parts = append(parts, fmt.Sprintf("database %d", n.DB))
 		} else {
-			parts = append(parts, fmt.Sprintf("prefix %q", n.Prefix))
+			parts = append(parts, "prefix "+visible.Quoted(n.Prefix))
 		}
 	}
 	return strings.Join(parts, " and ")

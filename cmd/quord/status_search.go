@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/visible"
 )
 
 // printSearch prints the line about the memory of the indexes, if there are any.
@@ -33,7 +34,7 @@ func indexTable(w io.Writer, s *admin.Search) error {
 	for _, x := range s.Indexes {
 		name, documents := printable(x.Name), strconv.FormatInt(x.Documents, 10)
 		if len(x.Name) > shownBytes {
-			name = printable(strings.ToValidUTF8(x.Name[:shownBytes], "")) + "..."
+			name = printable(visible.Prefix(x.Name, shownBytes)) + "..."
 		}
 		if x.Counted < 100 {
 			documents = "at least " + documents

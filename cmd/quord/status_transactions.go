@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/visible"
 )
 
 // printTransactions prints the work across tablets, if there is any.
@@ -17,7 +18,7 @@ func printTransactions(out io.Writer, t *admin.Transactions) {
 		t.CommandsPerSecond, t.BatchesPerSecond, t.RetriesPerSecond, t.OldestLockMillis)
 	var busiest []string
 	for _, p := range t.BusiestPrefixes {
-		busiest = append(busiest, fmt.Sprintf("%q %.1f/s", p.Prefix, p.CommandsPerSecond))
+		busiest = append(busiest, fmt.Sprintf("%s %.1f/s", visible.Quoted(p.Prefix), p.CommandsPerSecond))
 	}
 	if len(busiest) > 0 {
 		fmt.Fprintf(out, "         busiest prefixes: %s\n", strings.Join(busiest, ", "))

@@ -53,10 +53,11 @@ func TestWatchTellsWhoHasEndedAtTheEnd(t *testing.T) {
 	}
 }
 
-// A key with control characters must not affect the terminal.
+// A key with control characters must not affect the terminal, and no key may look like another one.
 func TestPrintable(t *testing.T) {
 	for in, want := range map[string]string{
 		"plain": "plain", "grüße": "grüße", "a b": "a b", "": `""`, "a\nb": `"a\nb"`, "\x1b[2J": `"\x1b[2J"`, "\xff": `"\xff"`, "\u009b": `"\u009b"`,
+		`"a\nb"`: `"\"a\\nb\""`, "a\u200bb": `"a\u200bb"`, "a ": `"a "`, "山田\u3000太郎\n": "\"山田\u3000太郎\\n\"",
 	} {
 		if got := printable(in); got != want {
 			t.Errorf("printable(%q) = %s, want %s", in, got, want)
