@@ -123,11 +123,12 @@ func TestConsoleShowsData(t *testing.T) {
 	c.must(":1", "ZADD", "z", "1.5", "m")
 	c.must("1-1", "XADD", "x", "1-1", "f", "v")
 	for key, rows := range map[string]string{
-		"a*\xff\n": `[["line\\x00"]]`, "ah": `[["f","v"]]`, "l": `[["x"],["y"]]`, "s": `[["m"]]`, "z": `[["m","1.5"]]`, "x": `[["1-1","f: v\n"]]`,
+		"ah": `[["f","v"]]`, "l": `[["x"],["y"]]`, "s": `[["m"]]`, "z": `[["m","1.5"]]`, "x": `[["1-1"],["f","v"]]`,
 	} {
 		v.get(valuePath(key), 200, `"rows":`+rows)
 	}
-	if page := v.get("/console/keys?prefix=a*", 200, `"name":"a*\\xff\\n"`, `"type":"string"`); strings.Contains(page, `"ah"`) {
+	v.get(valuePath("a*\xff\n"), 200, `"text":"\"line\\x00\""`, `"ttl":"`)
+	if page := v.get("/console/keys?prefix=a*", 200, `"name":"\"a*\\xff\\n\""`, `"type":"string"`); strings.Contains(page, `"ah"`) {
 		t.Errorf("a prefix is taken as a pattern: %s", page)
 	}
 	v.get("/console/keys?db=1", 200, `"keys":[]`)
@@ -137,7 +138,7 @@ func TestConsoleShowsData(t *testing.T) {
 	v.get("/console/slowlog", 200, "[")
 	v.get("/console/keyspaces", 200, "[]")
 	v.get(valuePath("none"), 404, "does not exist")
-	for _, path := range []string{"keys?db=x", "keys?db=200", "keys?cursor=x", "keys?prefix=%", "value?id=*", "lookup?mode=x"} {
+	for _, path := range []string{"keys?db=x", "keys?db=200", "lookup?db=16", "keys?cursor=x", "keys?prefix=%", "value?id=*", "lookup?mode=x"} {
 		v.get("/console/"+path, 400, `"error"`)
 	}
 
@@ -195,8 +196,10 @@ func TestConsolePagesThroughValues(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, row := range page.Rows {
-				seen[row[0]] = true
-				rows++
+				if key != "stream" || len(row) == 1 {
+					seen[row[0]] = true
+					rows++
+				}
 			}
 		}
 		if len(seen) != 300 || rows != 300 || pages < 2 || pages > 4 {
@@ -225,8 +228,8 @@ func TestConsoleShowsDocumentsAndFilters(t *testing.T) {
 	v.get(at("wide")+"&child=m5999", 200, `"text":"5999"`)
 	v.get(at("wide")+"&child="+url.QueryEscape(`m1","m2`), 200, `"nodes":[]`)
 	v.get(at("list")+"&child=1", 200, `"text":"8"`)
-	if page := v.get(at("some"), 200, `"length":150`); strings.Count(page, `"name"`) != 100 {
-		t.Errorf("the page lists %d of 150 members, want 100", strings.Count(page, `"name"`))
+	if page := v.get(at("some"), 200, `"length":150`); strings.Count(page, `"bytes"`) != 100 {
+		t.Errorf("the page lists %d of 150 members, want 100", strings.Count(page, `"bytes"`))
 	}
 	c.must("+OK", "BF.RESERVE", "seen", "0.01", "1000")
 	c.must(":1", "BF.ADD", "seen", "x")
@@ -315,6 +318,7 @@ func TestConsoleHasTheRightsOfItsUser(t *testing.T) {
 		t.Errorf("the list has a key of others: %s", page)
 	}
 	v.get(valuePath("app:1"), 200, "mine")
+	v.get(valuePath("app:1")+"&db=3", 403, "'select'")
 	for _, path := range []string{valuePath("k"), "/console/slowlog", "/console/keyspaces", "/console/notable", "/console/routes", "/console/clients", "/console/figures"} {
 		v.get(path, 403, "NOPERM")
 	}
@@ -323,9 +327,10 @@ func TestConsoleHasTheRightsOfItsUser(t *testing.T) {
 		t.Errorf("a user who only reads keys gets %v", events)
 	}
 	c.must("+OK", "ACL", "SETUSER", "app", "resetpass", ">new")
-	if _, err := io.Copy(io.Discard, rest); err != nil {
-		t.Errorf("the stream outlives the password: %v", err)
+	if last, err := io.ReadAll(rest); err != nil || !strings.HasSuffix(string(last), "event: ended\ndata: true\n\n") {
+		t.Errorf("after a new password the stream has %q: %v", last, err)
 	}
+	v.get("/console/session", 200, `"ended":"the user app was changed or deleted"`)
 	refusedAll()
 
 	v.login("default", "secret", 200)
@@ -348,7 +353,7 @@ func TestConsoleNamesOnlyReadableKeys(t *testing.T) {
 			c.must(":0", "EXISTS", "theirs-hot", "app:\n")
 		}
 		page := v.get("/console/notable", 200)
-		for _, want := range []string{`"name":"theirs-hot"`, `"name":"app:\\n"`, `"key":"theirs-list"`} {
+		for _, want := range []string{`"name":"theirs-hot"`, `"name":"\"app:\\n\""`, `"key":"theirs-list"`} {
 			if !strings.Contains(page, want) {
 				return fmt.Errorf("%s lacks %s", page, want)
 			}

@@ -35,7 +35,7 @@ func TestReportsCoverOtherNodes(t *testing.T) {
 	c.must("+OK", "SET", "slow\x1b", "v")
 	c.must("+OK", "FLUSHDB")
 	id, none := second.node.self.String(), `"missing_nodes":[]`
-	v.get("/console/slowlog", 200, `"args":["SET","slow\\x1b","v"]`, `"node":"`+id, none)
+	v.get("/console/slowlog", 200, `"args":["SET","\"slow\\x1b\"","v"]`, `"node":"`+id, none)
 	v.get("/console/clients", 200, `"name":"\u003cworker\u003e"`, `"last_command":"flushdb"`, none)
 	v.get("/console/figures", 200, `"node":"`+id[:8], `{"name":"flushdb","calls":1,"rejected":0,"failed":0,`, `"connections":1,`, none)
 	want := fmt.Sprintf("in database 0 by user default from %s at node %s", c.conn.LocalAddr(), id[:8])
@@ -44,6 +44,17 @@ func TestReportsCoverOtherNodes(t *testing.T) {
 			t.Fatalf("the events lack %q: %v", want, stream.Err())
 		}
 	}
+
+	short := second.client()
+	short.must("+OK", "CLIENT", "SETNAME", "php")
+	short.must("+OK", "SET", "page", strings.Repeat("x", 1000))
+	short.must("+OK", "QUIT")
+	eventually(t, "the load of a closed connection", func() error {
+		if page := v.get("/console/clients", 200); !strings.Contains(page, `"name":"php","library":"","connections":0,`) {
+			return errors.New(page)
+		}
+		return nil
+	})
 
 	second.stop()
 	for _, route := range []string{"slowlog", "clients"} {
@@ -128,6 +139,19 @@ func TestUsageByPrefix(t *testing.T) {
 			}
 			return nil
 		})
+	}
+
+	// The sample is drawn from the prefix, which is no pattern.
+	c.must("+OK", "SELECT", "0")
+	c.must("+OK", "MSET", "jobs[1]:a", "v", "jobs[1]:b", "v", "jobs[1]:c", "v", "jobs1:d", "v")
+	for prefix, least := range map[string]int64{"jobs[1]:": 3, "app:": 250} {
+		u, err := all.Usage(t.Context(), usage.Options{Prefix: prefix, Database: 0, Depth: 1, Sample: 500})
+		if err != nil || len(u.Databases) != 1 || len(u.MissingTablets) > 0 {
+			t.Fatalf("%s has the usage %+v: %v", prefix, u, err)
+		}
+		if p := u.Databases[0]; p.Measured < least || p.Measured > 600 || math.Abs(float64(p.Keys)/float64(max(want[prefix], 3))-1) > 0.15 {
+			t.Errorf("%s has the usage %+v", prefix, u)
+		}
 	}
 
 	v.login("app", "pw", 200)

@@ -183,7 +183,7 @@ func browseRing(b *browser) {
 		for k := range 20 {
 			key := fmt.Sprint("user:", 20*i+k+42)
 			b.press("#lookup input", key+"\r")
-			b.sees("#hops", key+` has slot \d+(?s).*Leader: \s*[0-9a-f]{8}`)
+			b.sees("#hops", key+` of database 0 has slot \d+(?s).*Leader: \s*[0-9a-f]{8}`)
 			if hops, _ := chromedp.Run(b.ctx, chromedp.Evaluate[int](`document.querySelectorAll("#hops li").length`)); hops > 0 {
 				break
 			}

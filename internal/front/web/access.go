@@ -85,7 +85,7 @@ func (c *Console) setCookie(w http.ResponseWriter, r *http.Request, token string
 
 // visitor returns the user of a request: the one who has logged in, or the default user if it needs no password.
 func (c *Console) visitor(r *http.Request) (*server.Visitor, error) {
-	v := c.logins.find(c.token(r))
+	v, _ := c.logins.find(c.token(r))
 	if client := httpd.ClientOf(r); v == nil && !c.cfg.Server().NeedsPassword(client.Named) {
 		v = c.cfg.Server().Visit(client.Addr)
 	}
@@ -100,15 +100,18 @@ type identity struct {
 	Node     string `json:"node"`
 	User     string `json:"user"`
 	LoggedIn bool   `json:"logged_in"`
+	// Ended is the reason why the browser's login has ended, or "".
+	Ended string `json:"ended"`
 }
 
 func (c *Console) session(w http.ResponseWriter, r *http.Request) error {
-	id := identity{Node: c.cfg.NodeID, LoggedIn: c.logins.find(c.token(r)) != nil}
+	login, ended := c.logins.find(c.token(r))
+	id := identity{Node: c.cfg.NodeID, LoggedIn: login != nil, Ended: ended}
 	switch v, err := c.visitor(r); {
 	case err == nil && len(c.streams) == maxStreams: // a page cannot read the error of a stream
 		return errManyPages
 	case err == nil:
-		id.User = display(v.Name(), maxText)
+		id.User = display(v.Name())
 	case v != nil:
 		return err
 	}
@@ -130,7 +133,7 @@ func (c *Console) login(w http.ResponseWriter, r *http.Request) error {
 	}
 	c.logins.remove(c.token(r))
 	c.setCookie(w, r, c.logins.add(v))
-	reply(w, http.StatusOK, identity{Node: c.cfg.NodeID, User: display(v.Name(), maxText), LoggedIn: true})
+	reply(w, http.StatusOK, identity{Node: c.cfg.NodeID, User: display(v.Name()), LoggedIn: true})
 	return nil
 }
 

@@ -3,12 +3,12 @@
 // The pages lie in pages/, and are part of the binary. They are ES modules without a build step; pages/lib holds uPlot and
 // two modules of d3. The routes under /console/ serve only these pages, so their JSON may change with any release:
 //
-//	session    the visitor's user; login and logout change it
+//	session    the visitor's user, or why its login has ended; login and logout change it
 //	stream     server-sent events: the status, the nodes, the tablets, the events and the last hour (see feeds)
 //	lookup     the way of a key through the ring
 //	routes     the fingers and successors of a node
 //	keys       a page of the keys with a prefix, or that match a pattern
-//	value      a page of a collection, the beginning of a string, or one level of a JSON document
+//	value      a page of a collection, one level of a JSON document, or a part of a string or of a long element
 //	notable    the hot keys, the largest collection, and the indexes
 //	keyspaces  the keyspaces with their promises and limits, and the families
 //	figures    each node's disk, memory, processor and connections, and the calls of each command

@@ -2,12 +2,11 @@ package web
 
 import (
 	"errors"
-	"net/http"
 	"strconv"
 	"strings"
 
+	"github.com/quorddb/quord/internal/base/visible"
 	"github.com/quorddb/quord/internal/redis/jsontext"
-	"github.com/quorddb/quord/internal/redis/rdb"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -16,23 +15,30 @@ type jsonNode struct {
 	Name  string `json:"name"`
 	Type  string `json:"type"`
 	Bytes int64  `json:"bytes"`
-	// Text is the beginning of the node's JSON. It is empty for one of more than maxString bytes.
+	// Text is the beginning of the node's JSON. It is empty for one of more than maxPreviewed bytes.
 	Text string `json:"text"`
+	// Whole leads to the node, if Text is not all of it.
+	Whole string `json:"whole"`
 	// Path leads to the node, if it has children.
 	Path string `json:"path"`
 
 	selector string // within its parent
 }
 
-var errChanged = &failure{http.StatusConflict, "the document has changed: open it again"}
-
 // maxListed is the number of members up to which an object's names are read. No command returns only the first ones.
 const maxListed = 5000
 
-// readDocument returns the first children of the node at a path, or the root for the empty path. With the parameter child, it returns
-// only the member with that name, or the element with that index.
-func readDocument(q *query, key, path string) (any, error) {
-	v := value{Type: rdb.JSONType, Length: 1, Columns: []string{}, Rows: [][]string{}, Nodes: []jsonNode{{Name: "$"}}}
+// maxPreviewed is the size of the largest node whose text is read for its beginning.
+const maxPreviewed = 16 << 10
+
+// readDocument reads the first children of the node at the parameter path, or the root without one. With the parameter child, it reads
+// only the member with that name, or the element with that index. With the parameter text, it reads a part of the node at that path.
+func readDocument(q *query, key string, v *value) error {
+	if q.Has("text") {
+		return readNodeText(q, key, v)
+	}
+	path := q.Get("path")
+	v.Length, v.Nodes = 1, []jsonNode{{Name: "$"}}
 	var err error
 	switch {
 	case path != "" && q.Has("child"):
@@ -41,35 +47,49 @@ func readDocument(q *query, key, path string) (any, error) {
 		v.Nodes, v.Length, err = childrenAt(q, key, path)
 	}
 	if err != nil {
-		return nil, err
+		return err
 	}
 	var all, short []*jsonNode
 	for i := range v.Nodes {
 		all = append(all, &v.Nodes[i])
 	}
 	if len(all) == 0 {
-		return v, nil
+		return nil
 	}
 	kinds, err := q.forEach(len(all), "JSON.TYPE", key, pathTo(path, all...))
 	if err != nil {
-		return nil, err
+		return err
 	}
 	for i, n := range all {
-		n.Type = string(kinds[i].Text)
+		n.Type, n.Whole = string(kinds[i].Text), pathTo(path, n)
 	}
 	sizes, err := q.forEach(len(all), "JSON.DEBUG", "MEMORY", key, pathTo(path, all...))
 	if err != nil {
-		return nil, err
+		return err
 	}
 	for i, n := range all {
-		if n.Bytes, _ = sizes[i].Int(); n.Bytes <= maxString {
+		if n.Bytes, _ = sizes[i].Int(); n.Bytes <= maxPreviewed {
 			short = append(short, n)
 		}
 		if (n.Type == "object" || n.Type == "array") && n.Bytes > int64(len("{}")) {
-			n.Path = pathTo(path, n)
+			n.Path = n.Whole
 		}
 	}
-	return v, readTexts(q, key, path, short)
+	return readTexts(q, key, path, short)
+}
+
+func readNodeText(q *query, key string, v *value) error {
+	offset := position(q.Get("offset"))
+	err := q.scan(func(s *scanner) {
+		// The reply is an array of the matches, whose brackets are left out.
+		if e := s.excerpt(offset+1, partBytes+1); e.length > int64(len("[]")) {
+			v.Part = newPart(e.bytes, offset, e.length-int64(len("[]")), visible.Escaped)
+		}
+	}, "JSON.GET", key, q.Get("text"))
+	if err == nil && v.Part == nil {
+		return errChanged
+	}
+	return err
 }
 
 // childrenAt returns the names of the first children of a node, and the number of all. It leaves out members with very long names,
@@ -89,7 +109,7 @@ func childrenAt(q *query, key, path string) (children []jsonNode, all int64, err
 	}
 	for _, name := range names[0].Elems {
 		if quoted := jsontext.AppendQuoted(nil, name.Text); len(quoted) <= maxText && len(children) < maxElements {
-			children = append(children, jsonNode{Name: display(string(name.Text), maxText), selector: string(quoted)})
+			children = append(children, jsonNode{Name: display(string(name.Text)), selector: string(quoted)})
 		}
 	}
 	if all = int64(len(names[0].Elems)); all > 0 {
@@ -112,7 +132,7 @@ func childAt(q *query, key, path, name string) ([]jsonNode, error) {
 	if err != nil {
 		return nil, err
 	}
-	child := jsonNode{Name: display(name, maxText), selector: string(jsontext.AppendQuoted(nil, []byte(name)))}
+	child := jsonNode{Name: display(name), selector: string(jsontext.AppendQuoted(nil, []byte(name)))}
 	if index, err := strconv.ParseUint(name, 10, 31); err == nil && string(kind[0].Text) == "array" {
 		child.selector = strconv.FormatUint(index, 10)
 	}
@@ -158,7 +178,10 @@ func readTexts(q *query, key, parent string, children []*jsonNode) error {
 		if !texts.Next() {
 			return errChanged
 		}
-		n.Text = display(string(texts.Value), maxText)
+		n.Text = shorten(string(texts.Value), maxText, visible.Escaped)
+		if len(texts.Value) <= maxText {
+			n.Whole = ""
+		}
 	}
 	return nil
 }

@@ -8,22 +8,21 @@ import (
 )
 
 // readFilter describes a filter or another sketch, without its items. Its Length is its size in bytes.
-func readFilter(q *query, kind *sketch.Kind, key string) (any, error) {
+func readFilter(q *query, key string, v *value) error {
+	kind := sketch.Named(v.Type)
 	info, err := q.do(kind.Prefix+".INFO", key)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	v := value{Type: kind.Name(), Length: number(info, "Size"), Columns: []string{"Property", "#Value"}, Rows: [][]string{}}
+	v.Type, v.Length, v.Columns = kind.Name(), number(info, "Size"), []string{"Property", "#Value"}
 	for fact := range slices.Chunk(info.Elems, 2) {
 		shown := cmp.Or(string(fact[len(fact)-1].Text), "none") // a Bloom filter that does not grow has no expansion
 		if name := string(fact[0].Text); name != "Size" {
-			v.Rows = append(v.Rows, []string{name, shown})
+			v.Rows = append(v.Rows, []any{name, shown})
 		}
 	}
 	if v.Length > 0 {
-		return v, nil
+		return nil
 	}
-	size, err := q.do("MEMORY", "USAGE", key)
-	v.Length, _ = size.Int() // 0 if the key has gone meanwhile
-	return v, err
+	return readSize(q, key, v)
 }

@@ -12,7 +12,7 @@ import (
 // hotKey is admin.HotKey for a page.
 type hotKey struct {
 	Name   string     `json:"name"`
-	ID     *string    `json:"id"`
+	ID     string     `json:"id"`
 	DB     int64      `json:"db"`
 	Reads  int64      `json:"reads"`
 	Writes int64      `json:"writes"`
@@ -38,14 +38,14 @@ func readNotableKeys(q *query) (any, error) {
 		name := string(field(k, "key").Text)
 		reads, writes := number(k, "reads_per_second"), number(k, "writes_per_second")
 		keys.Hot = append(keys.Hot, hotKey{
-			Name: display(name, maxText), ID: idOf(name), DB: number(k, "database"), Reads: reads, Writes: writes, Copies: number(k, "copies"),
+			Name: display(name), ID: idOf(name), DB: number(k, "database"), Reads: reads, Writes: writes, Copies: number(k, "copies"),
 			Load: admin.Load{CommandsPerSecond: reads + writes, BytesPerSecond: number(k, "bytes_per_second"), WorkMicrosPerSecond: number(k, "work_us_per_second")},
 		})
 	}
 	slices.SortStableFunc(keys.Hot, func(a, b hotKey) int { return cmp.Compare(b.Load.Cost(), a.Load.Cost()) })
 	if c := field(status, "largest_collection"); len(c.Elems) > 0 {
 		keys.Largest = &admin.Collection{
-			Key: display(string(field(c, "key").Text), maxText), Database: int(number(c, "database")), Type: string(field(c, "type").Text),
+			Key: display(string(field(c, "key").Text)), Database: int(number(c, "database")), Type: string(field(c, "type").Text),
 			Elements: number(c, "elements"), Bytes: number(c, "bytes"),
 		}
 	}
@@ -73,7 +73,7 @@ func (c *Console) proposedPrefixes(v *server.Visitor) []string {
 	names := []string{}
 	for _, p := range *c.proposed.Load() {
 		if len(names) < shown && v.MayReadPrefix(p.Prefix) {
-			names = append(names, display(p.Prefix, maxText))
+			names = append(names, display(p.Prefix))
 		}
 	}
 	return names

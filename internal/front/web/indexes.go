@@ -11,7 +11,7 @@ func indexesOf(status resp.Value) []admin.Index {
 	for _, v := range field(field(status, "search"), "indexes").Elems {
 		count := func(name string) int { return int(number(v, name)) }
 		indexes = append(indexes, admin.Index{
-			Name: display(text(v, "name"), maxText), Documents: number(v, "documents"), Failures: number(v, "failures"), Counted: count("counted_percent"),
+			Name: display(text(v, "name")), Documents: number(v, "documents"), Failures: number(v, "failures"), Counted: count("counted_percent"),
 			Bytes: number(v, "bytes"), Shards: count("shards"), Building: count("building_shards"), BuiltPercent: count("built_percent"),
 			UnfitLeaders: count("unfit_leaders"), UnfitFollowers: count("unfit_followers"), NeededBytes: number(v, "needed_bytes"),
 		})

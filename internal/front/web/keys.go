@@ -5,7 +5,8 @@ import (
 	"encoding/base64"
 	"slices"
 	"strconv"
-	"strings"
+
+	"github.com/quorddb/quord/internal/front/usage"
 )
 
 const (
@@ -14,29 +15,22 @@ const (
 	maxScans = 10
 	// wideScan is the COUNT of SCAN for rare prefixes, and for the search for large keys.
 	wideScan = 500
-	// maxOpenedKey is the length of the longest key whose id fits into the header of a request.
-	maxOpenedKey = 8 << 10
 )
 
 // key describes a key. A figure that the user may not read is nil.
 type key struct {
 	Name string `json:"name"`
-	// ID is the exact name in base64; nil if it is longer than maxOpenedKey.
-	ID    *string `json:"id"`
-	Type  string  `json:"type"`
-	Bytes *int64  `json:"bytes"`
+	// ID is the exact name in base64.
+	ID    string `json:"id"`
+	Type  string `json:"type"`
+	Bytes *int64 `json:"bytes"`
 	// TTLMillis is -1 if the key does not expire.
 	TTLMillis *int64 `json:"ttl_ms"`
 	Slot      uint16 `json:"slot"`
 }
 
 // idOf returns the ID of a key.
-func idOf(name string) *string {
-	if len(name) > maxOpenedKey {
-		return nil
-	}
-	return new(base64.RawURLEncoding.EncodeToString([]byte(name)))
-}
+func idOf(name string) string { return base64.RawURLEncoding.EncodeToString([]byte(name)) }
 
 // keyPage is a part of a scan. Cursor is "0" after the last one.
 type keyPage struct {
@@ -44,15 +38,13 @@ type keyPage struct {
 	Cursor string `json:"cursor"`
 }
 
-var escapeGlob = strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`, "]", `\]`)
-
 // keys answers with the next keys that match a pattern, or else have a prefix. It leaves out the keys that the user may not read.
 func (c *Console) keys(q *query) (any, error) {
 	page, count := keyPage{Cursor: cmp.Or(q.Get("cursor"), "0")}, pageKeys
 	if q.Has("wide") {
 		count = wideScan
 	}
-	pattern := cmp.Or(q.Get("match"), escapeGlob.Replace(q.Get("prefix"))+"*")
+	pattern := cmp.Or(q.Get("match"), usage.Pattern(q.Get("prefix")))
 	var names []string
 	for range maxScans {
 		reply, err := q.do("SCAN", page.Cursor, "MATCH", pattern, "COUNT", strconv.Itoa(count))
@@ -81,7 +73,7 @@ func (c *Console) keys(q *query) (any, error) {
 func (c *Console) describeKeys(q *query, names []string) ([]key, error) {
 	keys := make([]key, len(names))
 	for i, name := range names {
-		keys[i] = key{Name: display(name, maxText), ID: idOf(name), Slot: c.cfg.Node.Slots().Layout().Slot(q.database, []byte(name))}
+		keys[i] = key{Name: display(name), ID: idOf(name), Slot: c.cfg.Node.Slots().Layout().Slot(q.database, []byte(name))}
 	}
 	for _, figure := range [][]string{{"TYPE"}, {"PTTL"}, {"MEMORY", "USAGE"}} {
 		var commands [][]string

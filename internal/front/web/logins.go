@@ -3,6 +3,7 @@ package web
 import (
 	"crypto/rand"
 	"crypto/sha256"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -43,15 +44,22 @@ func (l *logins) add(v *server.Visitor) (token string) {
 	return token
 }
 
-// find returns the visitor of a login that has not ended, or nil.
-func (l *logins) find(token string) *server.Visitor {
+// find returns the visitor of a login, or nil and the reason why the login has ended. Without a token there is no reason.
+func (l *logins) find(token string) (v *server.Visitor, ended string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	i := slices.IndexFunc(l.all, withToken(token))
-	if i < 0 || time.Since(l.all[i].began) > loginLifetime || l.all[i].visitor.Outdated() {
-		return nil
+	switch i := slices.IndexFunc(l.all, withToken(token)); {
+	case token == "":
+		return nil, ""
+	case i < 0:
+		return nil, fmt.Sprintf("the node has restarted, or has had %d newer logins", maxLogins)
+	case l.all[i].visitor.Outdated():
+		return nil, fmt.Sprintf("the user %s was changed or deleted", display(l.all[i].visitor.Name()))
+	case time.Since(l.all[i].began) > loginLifetime:
+		return nil, fmt.Sprintf("it lasts for %.0f hours", loginLifetime.Hours())
+	default:
+		return l.all[i].visitor, ""
 	}
-	return l.all[i].visitor
 }
 
 func (l *logins) remove(token string) {

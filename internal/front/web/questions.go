@@ -64,7 +64,7 @@ func decodeAnswer(text []byte) (a answer, err error) {
 		return answer{}, errors.New("it is starting, or runs an older version")
 	}
 	if a.Error != "" {
-		return answer{}, errors.New(display(a.Error, maxText))
+		return answer{}, errors.New(message(a.Error))
 	}
 	return a, nil
 }

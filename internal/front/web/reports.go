@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/visible"
 	"github.com/quorddb/quord/internal/front/report"
 	"github.com/quorddb/quord/internal/front/server"
 	"github.com/quorddb/quord/internal/front/usage"
@@ -27,7 +28,7 @@ func (c *Console) slowlog(q *query) (any, error) {
 			s := &list[i]
 			displayAll(&s.User, &s.Addr, &s.Name)
 			for k := range s.Args {
-				displayAll(&s.Args[k])
+				s.Args[k] = shorten(s.Args[k], maxText, visible.Word)
 			}
 		}
 	}
@@ -75,19 +76,19 @@ func (c *Console) changeEvents(v *server.Visitor) []event {
 	events := []event{}
 	for _, change := range c.cfg.Server().Reports().Changes.List(v.Viewer()) {
 		e := event{TimeMillis: change.TimeMillis, Tone: "warn"}
-		e.Command = display(strings.TrimSpace(strings.ToUpper(strings.ReplaceAll(change.Command, "|", " "))+" "+change.Args), 2*maxText)
+		e.Command = message(strings.TrimSpace(strings.ToUpper(strings.ReplaceAll(change.Command, "|", " ")) + " " + change.Args))
 		if change.Command == "flushdb" {
 			e.Text = fmt.Sprintf("in database %d ", change.Database)
 		}
 		if change.User != "" {
-			e.Text += fmt.Sprintf("by user %s from %s ", display(change.User, maxText), display(cmp.Or(change.Addr, "this machine"), maxText))
+			e.Text += fmt.Sprintf("by user %s from %s ", display(change.User), display(cmp.Or(change.Addr, "this machine")))
 		}
 		e.Text += "at node " + shortID(change.Node)
 		if change.Count > 1 {
 			e.Text += fmt.Sprintf(", %d times", change.Count)
 		}
 		if change.Outcome != "OK" {
-			e.Text += ", with the answer " + display(change.Outcome, maxText)
+			e.Text += ", with the answer " + message(change.Outcome)
 		}
 		events = append(events, e)
 	}

@@ -116,6 +116,6 @@ func (c *Console) lookup(q *query) (any, error) {
 		return nil, err
 	}
 	found, err := c.cfg.Node.Lookup(q.ctx, q.database, []byte(key), mode)
-	found.Key = display(key, maxText)
+	found.Key = display(key)
 	return found, err
 }

@@ -39,12 +39,15 @@ func (c *Console) stream(w http.ResponseWriter, r *http.Request) error {
 	s := sender{w: w, sent: map[string][]byte{}}
 	ticker := time.NewTicker(beat)
 	defer ticker.Stop()
-	for err == nil && r.Method == http.MethodGet && c.sendBeat(ctx, &s, v) == nil {
+	for user := v.Name(); r.Method == http.MethodGet && c.sendBeat(ctx, &s, v) == nil; {
 		select {
 		case <-ticker.C:
-			v, err = c.visitor(r)
 		case <-ctx.Done():
 			return nil
+		}
+		if v, err = c.visitor(r); err != nil || v.Name() != user {
+			s.sendValue("ended", true) // the page asks the route session for the reason
+			break
 		}
 	}
 	return nil // the response has begun; the page learns of an error when it connects again
@@ -56,7 +59,7 @@ func (c *Console) sendBeat(ctx context.Context, s *sender, v *server.Visitor) er
 	may := func(name, command string) bool {
 		err := v.Check(0, command) // these commands concern no database
 		if err != nil {
-			refused[name] = display(err.Error(), maxText)
+			refused[name] = message(err.Error())
 		}
 		return err == nil
 	}

@@ -1,39 +1,32 @@
 package web
 
-import (
-	"fmt"
-	"strconv"
-	"strings"
-	"unicode/utf8"
-)
+import "github.com/quorddb/quord/internal/base/visible"
 
-// maxText bounds the bytes that a page shows of a name, an element or an argument.
+// maxText bounds the bytes that a list shows of a name, an element or an argument.
 const maxText = 512
 
-// display returns the first limit bytes of a key or a value as visible text. Invalid UTF-8, control characters and marks of the
-// writing direction are escaped as in Go. An ellipsis shows that the rest is cut off.
-func display(s string, limit int) string {
-	var out strings.Builder
-	for at := 0; at < len(s); {
-		r, size := utf8.DecodeRuneInString(s[at:])
-		switch {
-		case at+size > limit:
-			return out.String() + "…"
-		case r == utf8.RuneError && size == 1:
-			fmt.Fprintf(&out, `\x%02x`, s[at])
-		case strconv.IsPrint(r):
-			out.WriteRune(r)
-		default:
-			out.WriteString(strings.Trim(strconv.QuoteRune(r), "'"))
-		}
-		at += size
+// display returns the beginning of a name as visible text. An empty name stays empty, because pages leave it out.
+func display(name string) string {
+	if name == "" {
+		return ""
 	}
-	return out.String()
+	return shorten(name, maxText, visible.Text)
 }
 
-// displayAll replaces texts with their display.
-func displayAll(texts ...*string) {
-	for _, text := range texts {
-		*text = display(*text, maxText)
+// displayAll replaces names with their display.
+func displayAll(names ...*string) {
+	for _, name := range names {
+		*name = display(*name)
 	}
+}
+
+// message is like display for a sentence that may contain names.
+func message(text string) string { return shorten(text, 2*maxText, visible.Escaped) }
+
+// shorten shows the first limit bytes of a text. An ellipsis stands for the rest.
+func shorten(text string, limit int, show func(string) string) string {
+	if len(text) <= limit {
+		return show(text)
+	}
+	return show(visible.Prefix(text, limit)) + "…"
 }

@@ -1,36 +1,32 @@
 package web
 
 import (
-	"cmp"
 	"encoding/base64"
 	"fmt"
 	"net/http"
-	"slices"
-	"strconv"
-	"strings"
 
+	"github.com/quorddb/quord/internal/base/visible"
 	"github.com/quorddb/quord/internal/redis/rdb"
-	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/redis/sketch"
 )
 
-// The console shows maxString bytes of a string, and about maxElements of a collection at a time.
-const (
-	maxString   = 16 << 10
-	maxElements = 100
-)
-
-// value is a page of a value, as a table. Length counts all its bytes or elements. A type without a reader has
-// only its bytes, and no columns.
+// value is a page of a value, as a table. Length counts all its bytes or elements. An unknown type has only its bytes, and no columns.
 type value struct {
-	Type    string     `json:"type"`
-	Length  int64      `json:"length"`
-	Columns []string   `json:"columns"`
-	Rows    [][]string `json:"rows"`
+	Name string `json:"name"`
+	Type string `json:"type"`
+	// TTL has the seconds with three decimals, which a number of JavaScript would round. It is "never", or "" if the user may not read it.
+	TTL     string   `json:"ttl"`
+	Length  int64    `json:"length"`
+	Columns []string `json:"columns"`
+	// Rows has strings and cuts. A row with fewer cells than columns is the heading of a stream's entry.
+	Rows [][]any `json:"rows"`
 	// Next is the parameter from for the next page, or "" after the last one.
 	Next string `json:"next"`
-	// Groups has the first consumer groups of a stream, if the user may read them.
-	Groups []group `json:"groups,omitempty"`
+	// Part has a part of one text instead of the table.
+	Part *part `json:"part,omitempty"`
+	// Groups has the first consumer groups of a stream, if the user may read them. AllGroups counts them.
+	Groups    []group `json:"groups,omitempty"`
+	AllGroups int     `json:"all_groups,omitempty"`
 	// Nodes has one level of a JSON document instead of the table. Length then counts all nodes of that level.
 	Nodes []jsonNode `json:"nodes,omitzero"`
 }
@@ -44,145 +40,77 @@ type group struct {
 	Lag       *int64 `json:"lag"`
 }
 
-// reader says how to read a type: the command for its length, and that for a page with the arguments after the key.
-type reader struct {
-	length, read string
-	args         func(from string) []string
-	columns      []string
-}
-
-var (
-	elementCount = strconv.Itoa(maxElements)
-
-	readers = map[string]reader{
-		"string": {"STRLEN", "GETRANGE", func(string) []string { return []string{"0", strconv.Itoa(maxString + 3)} }, []string{"Value"}}, // with the last character
-		"list":   {"LLEN", "LRANGE", byRank, []string{"Element"}},
-		"set":    {"SCARD", "SSCAN", byCursor, []string{"Member"}},
-		"hash":   {"HLEN", "HSCAN", byCursor, []string{"Field", "Value"}},
-		"zset":   {"ZCARD", "ZRANGE", func(from string) []string { return append(byRank(from), "WITHSCORES") }, []string{"Member", "Score"}},
-		"stream": {"XLEN", "XRANGE", byID, []string{"ID", "Fields"}},
-	}
-)
-
-// rankOf returns the rank at which a page begins. Anything but a rank stands for the first page.
-func rankOf(from string) int64 {
-	rank, _ := strconv.ParseUint(from, 10, 62)
-	return int64(rank)
-}
-
-func byRank(from string) []string {
-	return []string{strconv.FormatInt(rankOf(from), 10), strconv.FormatInt(rankOf(from)+maxElements-1, 10)}
-}
-
-func byCursor(from string) []string { return []string{cmp.Or(from, "0"), "COUNT", elementCount} }
-
-// byID asks for one more entry, which begins the next page.
-func byID(from string) []string {
-	return []string{cmp.Or(from, "-"), "+", "COUNT", strconv.Itoa(maxElements + 1)}
-}
+var errChanged = &failure{http.StatusConflict, "the value has changed: open it again"}
 
 func readValue(q *query) (any, error) {
 	id, err := base64.RawURLEncoding.DecodeString(q.Get("id"))
 	if err != nil {
 		return nil, &failure{http.StatusBadRequest, "id must be the name of a key in base64: " + err.Error()}
 	}
-	name := string(id)
-	kind, err := q.do("TYPE", name)
+	key := string(id)
+	kind, err := q.do("TYPE", key)
 	if err != nil {
 		return nil, err
 	}
-	if string(kind.Text) == "none" {
-		return nil, &failure{http.StatusNotFound, "the key does not exist any more"}
+	v := &value{Name: visible.Text(key), Type: string(kind.Text), Columns: []string{}, Rows: [][]any{}}
+	if v.Type == "none" {
+		return nil, &failure{http.StatusNotFound, fmt.Sprintf("the key %s does not exist in database %d", shorten(key, maxText, visible.Quoted), q.database)}
 	}
-	if string(kind.Text) == rdb.JSONType {
-		return readDocument(q, name, q.Get("path"))
-	}
-	if k := sketch.Named(string(kind.Text)); k != nil {
-		return readFilter(q, k, name)
-	}
-	r, known := readers[string(kind.Text)]
-	if !known {
-		v := value{Type: string(kind.Text), Columns: []string{}, Rows: [][]string{}}
-		size, err := q.do("MEMORY", "USAGE", name)
-		v.Length, _ = size.Int() // 0 if the key has gone meanwhile
-		return v, err
-	}
-	length, err := q.do(r.length, name)
-	if err != nil {
+	if v.TTL, err = readTTL(q, key); err != nil {
 		return nil, err
 	}
-	from := q.Get("from")
-	content, err := q.do(append([]string{r.read, name}, r.args(from)...)...)
-	if err != nil {
-		return nil, err
+	if v.Type == "stream" {
+		if err := readGroups(q, key, v); err != nil {
+			return nil, err
+		}
 	}
-	v := value{Type: string(kind.Text), Columns: r.columns, Rows: [][]string{}}
-	v.Length, _ = length.Int()
-	v.Rows = slices.AppendSeq(v.Rows, slices.Chunk(cells(v.Type, content), len(v.Columns)))
-	switch v.Type {
-	case "list", "zset":
-		if end := rankOf(from) + maxElements; end < v.Length {
-			v.Next = strconv.FormatInt(end, 10)
-		}
-	case "set", "hash":
-		if cursor := string(content.Elems[0].Text); cursor != "0" {
-			v.Next = cursor
-		}
-	case "stream":
-		if len(v.Rows) > maxElements {
-			v.Rows, v.Next = v.Rows[:maxElements], v.Rows[maxElements][0]
-		}
-		v.Groups, err = readGroups(q, name)
+	switch c, isCollection := collections[v.Type]; {
+	case isCollection:
+		return v, readCollection(q, key, c, v)
+	case v.Type == "string":
+		return v, readString(q, key, v)
+	case v.Type == rdb.JSONType:
+		return v, readDocument(q, key, v)
+	case sketch.Named(v.Type) != nil:
+		return v, readFilter(q, key, v)
 	}
-	return v, err
+	return v, readSize(q, key, v)
 }
 
-// readGroups sends no command that the user may not run, which would fill the ACL LOG.
-func readGroups(q *query, stream string) (groups []group, err error) {
-	command := []string{"XINFO", "GROUPS", stream}
-	if q.visitor.Check(q.database, command...) != nil {
-		return nil, nil
+func readTTL(q *query, key string) (string, error) {
+	reply, err := q.doIfAllowed("PTTL", key)
+	switch ms, known := reply.Int(); {
+	case !known:
+		return "", err
+	case ms == -1:
+		return "never", nil
+	default:
+		ms = max(ms, 0) // the key has gone meanwhile
+		return fmt.Sprintf("%d.%03d", ms/1000, ms%1000), nil
 	}
-	reply, err := q.do(command...)
+}
+
+// readSize sets the length of a value to its bytes.
+func readSize(q *query, key string, v *value) error {
+	size, err := q.do("MEMORY", "USAGE", key)
+	v.Length, _ = size.Int() // 0 if the key has gone meanwhile
+	return err
+}
+
+func readGroups(q *query, stream string, v *value) error {
+	reply, err := q.doIfAllowed("XINFO", "GROUPS", stream)
+	v.AllGroups = len(reply.Elems)
 	for _, info := range keepFirst(reply.Elems, maxElements) {
 		g := group{
-			Name: display(string(field(info, "name").Text), maxText), Consumers: number(info, "consumers"), Pending: number(info, "pending"),
-			Delivered: string(field(info, "last-delivered-id").Text),
+			Name: display(text(info, "name")), Consumers: number(info, "consumers"), Pending: number(info, "pending"),
+			Delivered: text(info, "last-delivered-id"),
 		}
 		if lag, known := field(info, "lag").Int(); known {
 			g.Lag = &lag
 		}
-		groups = append(groups, g)
+		v.Groups = append(v.Groups, g)
 	}
-	return groups, err
-}
-
-// cells returns the texts in the reply of a reader, row by row.
-func cells(kind string, reply resp.Value) (texts []string) {
-	switch kind {
-	case "string":
-		return []string{display(string(reply.Text), maxString)}
-	case "set", "hash":
-		return textsOf(reply.Elems[1])
-	case "stream":
-		for _, entry := range reply.Elems {
-			var fields strings.Builder
-			for pair := range slices.Chunk(keepFirst(textsOf(entry.Elems[1]), 2*maxElements), 2) {
-				fmt.Fprintf(&fields, "%s: %s\n", pair[0], pair[1])
-			}
-			texts = append(texts, string(entry.Elems[0].Text), fields.String())
-		}
-		return texts
-	}
-	return textsOf(reply)
-}
-
-func textsOf(array resp.Value) []string {
-	texts := make([]string, len(array.Elems))
-	for i, e := range array.Elems {
-		texts[i] = display(string(e.Text), maxText)
-	}
-	return texts
+	return err
 }
 
 // keepFirst returns the first n elements of a list.

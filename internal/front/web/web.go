@@ -98,6 +98,7 @@ func New(cfg Config) *Console {
 	mux.Handle("GET /console/routes", c.query(c.routes))
 	mux.Handle("GET /console/keys", c.query(c.keys))
 	mux.Handle("GET /console/value", c.query(readValue))
+	mux.Handle("POST /console/value", c.query(readValue))
 	mux.Handle("GET /console/notable", c.query(readNotableKeys))
 	mux.Handle("GET /console/keyspaces", c.query(readKeyspaces))
 	mux.Handle("GET /console/slowlog", c.query(c.slowlog))
@@ -130,6 +131,13 @@ type failure struct {
 
 func (f *failure) Error() string { return f.text }
 
+// codeOf returns the status code for an error.
+func codeOf(err error) int {
+	f := &failure{code: http.StatusServiceUnavailable}
+	errors.As(err, &f)
+	return f.code
+}
+
 // route returns the handler of a route that only the console's own pages may use. It sends an error of serve as JSON.
 func (c *Console) route(serve func(http.ResponseWriter, *http.Request) error) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -140,12 +148,10 @@ func (c *Console) route(serve func(http.ResponseWriter, *http.Request) error) ht
 		if err == nil {
 			return
 		}
-		f := &failure{code: http.StatusServiceUnavailable}
 		if errors.As(err, new(report.Denied)) {
-			err = &failure{http.StatusForbidden, display(err.Error(), maxText)}
+			err = &failure{http.StatusForbidden, message(err.Error())}
 		}
-		errors.As(err, &f)
-		reply(w, f.code, map[string]string{"error": err.Error()})
+		reply(w, codeOf(err), map[string]string{"error": err.Error()})
 	})
 }
 
@@ -162,7 +168,7 @@ func (c *Console) query(answer func(*query) (any, error)) http.Handler {
 		defer c.queries.give()
 		ctx, cancel := context.WithTimeout(r.Context(), queryTimeout)
 		defer cancel()
-		q, err := newQuery(ctx, v, r.URL.RawQuery)
+		q, err := newQuery(ctx, v, w, r)
 		if err != nil {
 			return err
 		}

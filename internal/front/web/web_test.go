@@ -1,23 +1,51 @@
 package web
 
 import (
+	"bufio"
+	"bytes"
+	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/zeebo/xxh3"
+
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/front/server"
+	"github.com/quorddb/quord/internal/redis/resp"
 )
 
 func TestDisplay(t *testing.T) {
-	for raw, want := range map[string]string{
-		"<b>ü'": "<b>ü'", "a\xff\n\x00": `a\xff\n\x00`, "\u202eab": `\u202eab`, "12345678": "12345678", "1234567ü": "1234567…",
-	} {
-		if got := display(raw, 8); got != want {
+	long := strings.Repeat("x", maxText-1)
+	for raw, want := range map[string]string{"": "", "<b>ü'": "<b>ü'", "a\xff\n": `"a\xff\n"`, long + "y": long + "y", long + "ü": long + "…"} {
+		if got := display(raw); got != want {
 			t.Errorf("%q is shown as %q, want %q", raw, got, want)
 		}
 	}
+}
+
+// The scanner agrees with the parser of whole replies, and ends on any input.
+func FuzzScanner(f *testing.F) {
+	f.Fuzz(func(t *testing.T, reply []byte, offset, size uint16) {
+		s := &scanner{in: bufio.NewReaderSize(bytes.NewReader(reply), 64)} // a string takes several chunks
+		var got []string
+		for n := s.array(); n > 0 && s.err == nil; n-- {
+			e := s.excerpt(int64(offset), int64(size))
+			got = append(got, fmt.Sprint(e.bytes, e.length, e.digest))
+		}
+		list, _, _ := resp.Parse(reply) // an empty value after an error
+		var texts [][]byte
+		var want []string
+		for _, e := range list.Elems {
+			window := e.Text[min(int(offset), len(e.Text)):min(int(offset)+int(size), len(e.Text))]
+			texts, want = append(texts, e.Text), append(want, fmt.Sprint(window, len(e.Text), xxh3.Hash(e.Text)))
+		}
+		if bytes.Equal(reply, resp.AppendCommand(nil, texts...)) && (s.err != nil || !slices.Equal(got, want)) {
+			t.Errorf("got %q, want %q: %v", got, want, s.err)
+		}
+	})
 }
 
 // An operator may have opened --http-addr for Prometheus, and have kept --addr on loopback.

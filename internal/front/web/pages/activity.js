@@ -5,8 +5,9 @@ import { bytes, clock, count, duration, plural, rounded } from "./format.js";
 import { badge, missingNodes } from "./nodes.js";
 import { poll } from "./poll.js";
 
-/** The slow log and the clients are read on request: each request asks all nodes, and rows must not move under the reader. */
+/** The slow log and the lists of connections change only on request, so that rows do not move under the reader. */
 const onRequest = Infinity;
+let listsWanted = false;
 let order = "latest";
 /** @type {Figures | undefined} */
 let before;
@@ -37,10 +38,10 @@ function showCommands(figures) {
 }
 
 /** @type {(user: string, name: string, addr: string) => HTMLElement} */
-const client = (user, name, addr) => html("div", { class: "wraps" }, user, name && ` · ${name}`, html("div", { class: "quiet" }, addr));
+const client = (user, name, addr) => html("div", { class: "wraps client" }, user, name && ` · ${name}`, html("div", { class: "quiet" }, addr));
 
 /** @param {SlowCommand} c */
-const command = (c) => html("div", { class: "wraps clipped" }, code(c.args.map((arg) => (arg === "" || arg.includes(" ") ? `"${arg}"` : arg)).join(" ")),
+const command = (c) => html("div", { class: "wraps clipped" }, code(c.args.join(" ")),
   html("span", { class: "quiet" }, c.hidden && " with arguments that you may not read", c.pipelined > 0 && ` and ${c.pipelined} more in its pipeline`));
 
 /** @param {number} us */
@@ -57,13 +58,16 @@ function showSlowlog({ commands: all, culprits, total, missing_nodes: missing })
 
 /** @param {Clients} clients */
 function showClients({ total, groups, costliest, connections, missing_nodes: missing }) {
+  fill(byId("costliest"), costliest.length === 0 ? note("No client is active.") :
+    table(["Client", "Library", "#Open connections", "#Commands", "#Bytes", "#Work"], costliest.map(({ user, name, host, library, connections: n, load }) =>
+      [client(user, name, host), html("div", { class: "wraps" }, library || "–"), count(n),
+        count(load.commands_per_second), bytes(load.bytes_per_second), work(load.work_us_per_second)])));
+  if (!listsWanted) return;
+  listsWanted = false;
   fill(byId("client-count"), plural(total, "connection"));
   fill(byId("clients"), ...missingNodes(missing), groups.length === 0 ? note("No client is connected.") :
     table(["Client", "Library", "#Connections", "#Blocked", "#Commands"], groups.map((g) =>
       [client(g.user, g.name, g.host), html("div", { class: "wraps" }, g.library || "–"), count(g.connections), count(g.blocked), count(g.commands)])));
-  fill(byId("costliest"), costliest.length === 0 ? note("No client is active.") :
-    table(["Client", "#Connections", "#Commands", "#Bytes", "#Work"], costliest.map(({ user, name, host, connections: n, load }) =>
-      [client(user, name, host), count(n), count(load.commands_per_second), bytes(load.bytes_per_second), work(load.work_us_per_second)])));
   fill(byId("connections"), connections.length === 0 ? note("No client is connected.") :
     table(["Node", "Client", "Last command", "#Database", "#Age", "#Idle", "#Commands", "#Received", "#Sent"], connections.map((c) => [
       badge(c.node), client(c.user, c.name, c.addr), (c.last_command.replace("|", " ") || "–") + (c.blocked ? ", blocked" : ""), String(c.database),
@@ -78,7 +82,12 @@ const failIn = (...ids) => (error) => ids.forEach((id) => fill(byId(id), problem
 
 const commands = poll("figures", 4000, showCommands, failIn("commands"));
 const slowlog = poll("slowlog", onRequest, showSlowlog, failIn("slowlog"), () => ({ order }));
-const clients = poll("clients", onRequest, showClients, failIn("clients", "costliest", "connections"));
+const clients = poll("clients", 5000, showClients, (error) => failIn("costliest", ...(listsWanted ? ["clients", "connections"] : []))(error));
+
+function refreshClients() {
+  listsWanted = true;
+  clients.ask();
+}
 
 onChoice(byId("slow-order"), (id) => {
   order = id;
@@ -86,13 +95,16 @@ onChoice(byId("slow-order"), (id) => {
   slowlog.ask();
 });
 byId("refresh-slowlog").addEventListener("click", slowlog.ask);
-byId("refresh-clients").addEventListener("click", clients.ask);
+byId("refresh-clients").addEventListener("click", refreshClients);
 
 /** @type {View} */
 export const activity = {
   open() {
     slowlog.ask();
-    clients.ask();
+    refreshClients();
   },
-  draw: commands.draw,
+  draw() {
+    commands.draw();
+    clients.draw();
+  },
 };

@@ -5,7 +5,7 @@
  * @param {RequestInit} options
  */
 async function request(path, options) {
-  const response = await fetch(`console/${path}`, options).catch(() => {
+  const response = await fetch(`console/${path}`, { ...options, signal: AbortSignal.timeout(15e3) }).catch(() => {
     throw new Error("This node does not answer");
   });
   const body = await response.json().catch(() => ({ error: `The answer has the status ${response.status}, and no content` }));
@@ -14,7 +14,7 @@ async function request(path, options) {
 }
 
 /** @type {(route: string, parameters?: Record<string, string>) => Promise<any>} */
-export const get = (route, parameters = {}) => request(`${route}?${new URLSearchParams(parameters)}`, { signal: AbortSignal.timeout(15e3) });
+export const get = (route, parameters = {}) => request(`${route}?${new URLSearchParams(parameters)}`, {});
 
 /** @type {(route: string, fields?: Record<string, string>) => Promise<any>} */
 export const post = (route, fields = {}) => request(route, { method: "POST", body: new URLSearchParams(fields) });

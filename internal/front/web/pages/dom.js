@@ -37,6 +37,7 @@ export function fill(parent, ...children) {
 
 /**
  * Returns a table. A heading that begins with # makes a column of numbers. Each cell has its heading as a label for narrow pages.
+ * A row with one cell for several columns is a heading for the next rows.
  * @param {string[]} headings
  * @param {Child[][]} rows
  */
@@ -46,7 +47,8 @@ export function table(headings, rows) {
     html(tag, { "data-label": headings[column].replace("#", ""), ...(headings[column].startsWith("#") && { class: "number" }) }, content);
   return html("table", {},
     html("thead", {}, html("tr", {}, ...headings.map((heading, i) => cell("th", i, heading.replace("#", ""))))),
-    html("tbody", {}, ...rows.map((row) => html("tr", {}, ...row.map((content, i) => cell("td", i, content))))));
+    html("tbody", {}, ...rows.map((row) => html("tr", {}, ...(row.length === 1 && headings.length > 1 ?
+      [html("td", { class: "heading", colspan: headings.length }, row[0])] : row.map((content, i) => cell("td", i, content)))))));
 }
 
 /**

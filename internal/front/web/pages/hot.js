@@ -1,28 +1,26 @@
 // Shows the keys that the status names: the hot ones, and the largest collection. The same answer has the indexes.
 
+import { go } from "./address.js";
 import { get } from "./api.js";
 import { byId, code, fill, html, note, onChoice, problem, table } from "./dom.js";
 import { bytes, duration, rounded, typeName } from "./format.js";
 import { showIndexes } from "./indexes.js";
 import { state } from "./stream.js";
-import { keyButton, showValue } from "./value.js";
+import { keyButton } from "./value.js";
 
 /** Each request asks all nodes, so there is one in this many milliseconds. */
 const askEvery = 3000;
 let nextAt = 0;
-/** @type {HotKey[]} */
-let shown = [];
 
 /**
  * Returns a key with an id that differs from that of the same name in another database.
  * @param {HotKey} key
  */
-const withDatabase = (key) => ({ ...key, id: key.id === null ? null : `${key.db}:${key.id}` });
+const withDatabase = (key) => ({ ...key, id: `${key.db}:${key.id}` });
 
 /** @param {NotableKeys} keys */
 function show({ hot, largest: c, indexes }) {
   showIndexes(indexes);
-  shown = hot;
   fill(byId("hot"), hot.length === 0 ? note("No key that you may read is used often.") :
     table(["Key", "#Reads", "#Writes", "#Bytes", "#Work", "#Copies"], hot.map((key) => [
       html("div", { class: "wraps" }, keyButton(withDatabase(key)), key.db > 0 && html("div", { class: "quiet" }, `database ${key.db}`)),
@@ -42,6 +40,6 @@ export async function drawNotableKeys() {
 }
 
 onChoice(byId("hot"), (id) => {
-  const key = shown.find((k) => withDatabase(k).id === id);
-  showValue(key, String(key?.db));
+  const [db, key] = id.split(":");
+  go({ db, key });
 });

@@ -1,10 +1,11 @@
 // Finds the largest keys with a prefix. It reads the size of each one, so it runs only on request.
 
+import { go } from "./address.js";
 import { get, latestOnly } from "./api.js";
-import { byId, fill, onChoice, problem, table } from "./dom.js";
+import { byId, fieldsOf, fill, onChoice, problem, table } from "./dom.js";
 import { bytes, plural, typeName } from "./format.js";
-import { typedSearch } from "./search.js";
-import { keyButton, showValue } from "./value.js";
+import { searchFor } from "./search.js";
+import { keyButton } from "./value.js";
 
 const shown = 10;
 const begin = latestOnly();
@@ -23,10 +24,12 @@ async function measure() {
   const isLatest = begin();
   setRunning(!running);
   if (!running) return;
-  const search = typedSearch();
+  const typed = fieldsOf("search");
+  const search = searchFor(typed.prefix, typed.db);
   let cursor = "0", measured = 0;
   db = search.db;
   largest = [];
+  fill(byId("large"));
   try {
     do {
       /** @type {KeyPage} */
@@ -37,7 +40,7 @@ async function measure() {
       measured += sized.length;
       largest = [...largest, ...sized].sort((a, b) => Number(b.bytes) - Number(a.bytes)).slice(0, shown);
       fill(byId("large"), table(["Key", "Type", "#Size"], largest.map((key) => [keyButton(key), typeName(key.type), bytes(Number(key.bytes))])));
-      fill(byId("measured"), `${plural(measured, "key")} ${cursor === "0" ? "in all" : "so far"}`);
+      fill(byId("measured"), `${plural(measured, "key")} ${cursor === "0" ? "in all" : "so far"}, in database ${db}`);
     } while (cursor !== "0");
   } catch (error) {
     if (!isLatest()) return;
@@ -47,4 +50,4 @@ async function measure() {
 }
 
 byId("measure").addEventListener("click", measure);
-onChoice(byId("large"), (id) => showValue(largest.find((key) => key.id === id), db));
+onChoice(byId("large"), (key) => go({ db, key }));

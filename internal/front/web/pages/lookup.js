@@ -26,12 +26,15 @@ function inTurn(step, element) {
   return element;
 }
 
-/** @param {Lookup} lookup */
-export function describeLookup(lookup) {
+/**
+ * @param {Lookup} lookup
+ * @param {string} db
+ */
+export function describeLookup(lookup, db) {
   const all = steps(lookup);
   const followers = lookup.replicas.filter((r) => r.id !== lookup.leader?.id);
   return [
-    html("p", {}, code(lookup.key), ` has slot ${lookup.slot}, in tablet ${lookup.tablet}.`),
+    html("p", {}, code(lookup.key || '""'), ` of database ${db} has slot ${lookup.slot}, in tablet ${lookup.tablet}.`),
     all.length === 0 ? note("This node knows the owner of that position, and has asked no other.") : html("ol", {}, ...all.map(({ from, to, micros }, i) =>
       inTurn(i, html("li", {}, badge(from), " asks ", badge(to), micros > 0 && html("span", { class: "quiet" }, ` ${duration(micros / 1000)}`))))),
     inTurn(all.length, html("p", {}, ...(lookup.leader ? ["Leader: ", badge(lookup.leader.id)] : ["The tablet has no leader"]),

@@ -18,10 +18,11 @@ const views = new Map([["overview", overview], ["ring", ring], ["machines", mach
 let identity;
 let disconnect = () => {};
 let frame = 0;
+let opened = "";
 
 /** Returns the name of the view in the address, or "login". */
 function chosen() {
-  const name = location.hash.slice(1);
+  const name = location.hash.slice(1).split("?")[0];
   if (!identity?.user || name === "login") return "login";
   return views.has(name) ? name : "overview";
 }
@@ -34,7 +35,8 @@ function show() {
   fill(byId("account"), identity?.logged_in ? "Log out" : "Log in");
   fill(byId("who"), `node ${state.self}`, identity?.logged_in && ` · ${identity.user}`);
   if (name === "login") byId("login").querySelector("input")?.focus();
-  views.get(name)?.open?.();
+  views.get(name)?.open?.(name !== opened);
+  opened = name;
   views.get(name)?.draw();
 }
 
@@ -55,6 +57,13 @@ function showLoss(error) {
   byId("lost").hidden = false;
 }
 
+/** @param {Identity} now of a visitor whose login has ended */
+function showEnd({ ended, user }) {
+  fill(byId("ended"), ...sentence(`your login has ended, because ${ended}`), user && ` You are now the user ${user}.`);
+  byId("ended").hidden = false;
+  if (user) post("logout").catch(showLoss); // the visitor may never log in again, and has then been told once
+}
+
 /** Asks who the visitor is, and opens the stream. A hidden page has none, so that it costs nothing. */
 async function connect() {
   let cancelled = false;
@@ -71,12 +80,15 @@ async function connect() {
     /** @type {Identity} */
     const now = await get("session");
     if (cancelled) return;
-    if (identity && (identity.user !== now.user || identity.node !== now.node)) return location.reload(); // drops what the user has seen
+    if (identity && (identity.user !== now.user || identity.node !== now.node || identity.logged_in !== now.logged_in)) {
+      return location.reload(); // drops what the user has seen
+    }
     const first = !identity;
     identity = now;
     state.self = now.node;
     if (first) show();
-    if (now.user) disconnect = listen(changed, () => retry("This node has stopped answering"));
+    if (now.ended) showEnd(now);
+    if (now.user) disconnect = listen(changed, () => retry("This node has stopped answering"), connect);
     else byId("lost").hidden = true;
   } catch (error) {
     if (!cancelled) retry(error);

@@ -73,7 +73,7 @@ onSubmit("lookup", async (fields) => {
     /** @type {Lookup} */
     const lookup = await get("lookup", fields);
     if (!isLatest()) return;
-    fill(byId("hops"), ...describeLookup(lookup));
+    fill(byId("hops"), ...describeLookup(lookup, fields.db));
     fill(layers.lookup, ...drawLookup(lookup));
   } catch (error) {
     if (isLatest()) fill(byId("hops"), problem(error));

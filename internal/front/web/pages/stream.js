@@ -8,11 +8,12 @@ const maxSilence = 12e3;
 export const state = { self: "", beat: Date.now(), samples: [], positions: {}, tablets: [], changes: [], proposed: [], warnings: [], refused: {} };
 
 /**
- * Opens the stream, and returns the function that closes it. The stream also closes itself before it calls ended.
+ * Opens the stream, and returns the function that closes it. The stream also closes itself before it calls lost or refused.
  * @param {() => void} changed
- * @param {() => void} ended
+ * @param {() => void} lost is called if the node hangs or has gone
+ * @param {() => void} refused is called if the node no longer takes the visitor for the same user
  */
-export function listen(changed, ended) {
+export function listen(changed, lost, refused) {
   const source = new EventSource("console/stream");
   /** @type {Sample[]} */
   let samples = [];
@@ -23,9 +24,13 @@ export function listen(changed, ended) {
   }
   function end() {
     close();
-    ended();
+    lost();
   }
   source.addEventListener("error", end);
+  source.addEventListener("ended", () => {
+    close();
+    refused();
+  });
   for (const name of ["beat", "samples", "health", "members", "positions", "tablets", "warnings", "changes", "proposed", "refused"]) {
     source.addEventListener(name, (event) => {
       clearTimeout(silence);

@@ -1,6 +1,6 @@
 // Shows a JSON document as a tree. It fetches the children of a node when the visitor opens it.
 
-import { get } from "./api.js";
+import { post } from "./api.js";
 import { code, fill, html, note, problem } from "./dom.js";
 import { bytes, plural } from "./format.js";
 
@@ -30,17 +30,25 @@ function finder(node, remark, where) {
   const found = html("div", { "aria-live": "polite" });
   form.addEventListener("submit", (event) => {
     event.preventDefault();
-    get("value", { ...where, path: node.path, child: input.value }).then(
+    post("value", { ...where, path: node.path, child: input.value }).then(
       (/** @type {Value} */ { nodes = [] }) => found.replaceChildren(nodes.length > 0 ? tree(nodes, where, false) : note("There is none.")),
       (error) => fill(found, problem(error)));
   });
   return html("div", { class: "finder" }, note(remark), form, found);
 }
 
+/**
+ * Returns a button for the whole text of the node at a path. value.js handles it.
+ * @param {string} path
+ * @param {string} text
+ */
+export const textButton = (path, text) => html("button", { class: "link rest", "data-id": `text:${path}` }, text);
+
 /** @param {JSONNode} node */
-function label({ name, type, bytes: size, text, path }) {
+function label({ name, type, bytes: size, text, path, whole }) {
   const shown = text !== "" && (path === "" || text.length <= shortText);
-  return [code(name || '""'), ": ", shown ? code(text) : html("span", { class: "quiet" }, `${type}, ${bytes(size)}`)];
+  return [code(name || '""'), ": ", shown ? code(text) : html("span", { class: "quiet" }, `${type}, ${bytes(size)}`),
+    path === "" && whole !== "" && textButton(whole, `all ${plural(size, "byte")}`)];
 }
 
 /**
@@ -55,7 +63,7 @@ function branch(node, where, open) {
     if (!details.hasAttribute("open")) return;
     try {
       /** @type {Value} */
-      const { nodes = [], length } = await get("value", { ...where, path: node.path });
+      const { nodes = [], length } = await post("value", { ...where, path: node.path });
       const all = plural(length, node.type === "array" ? "element" : "member");
       const remark = nodes.length > 0 ? `${all}, of which ${nodes.length} are listed` : `${all}, too many to list`;
       details.replaceChildren(summary, ...(nodes.length < length ? [finder(node, remark, where)] : []), tree(nodes, where, false));

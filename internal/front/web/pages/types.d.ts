@@ -1,6 +1,6 @@
 // The JSON of the routes, as far as the pages use it. Package web and package admin define it.
 
-interface Identity { node: string; user: string; logged_in: boolean }
+interface Identity { node: string; user: string; logged_in: boolean; ended: string }
 interface Sample { time_s: number; nodes: number; ops: number; errors: number; ms: number[] | null }
 interface Member { id: string; addr: string; http_addr: string; zone: string; state: string; since_ms: number }
 interface Members { cluster: string; replicas: number; replace_after_ms: number; nodes: Member[] }
@@ -38,14 +38,19 @@ interface Lookup {
   key: string; slot: number; tablet: number; slots: [number, number]; mode: string;
   leader: { id: string } | null; replicas: { id: string }[]; path: { id: string; addr: string; rtt_us: number }[];
 }
-interface Named { name: string; id: string | null }
+interface Named { name: string; id: string }
 interface HotKey extends Named { db: number; reads: number; writes: number; copies: number; load: Load }
 interface NotableKeys { hot: HotKey[]; largest: { key: string; database: number; type: string; bytes: number } | null; indexes: Index[] }
 interface Key extends Named { type: string; bytes: number | null; ttl_ms: number | null; slot: number }
 interface KeyPage { keys: Key[]; cursor: string }
 interface Group { name: string; consumers: number; pending: number; delivered: string; lag: number | null }
-interface Value { type: string; length: number; columns: string[]; rows: string[][]; next: string; groups?: Group[]; nodes?: JSONNode[] }
-interface JSONNode { name: string; type: string; bytes: number; text: string; path: string }
+type Cell = string | { text: string; length: number; digest: string };
+interface Part { text: string; offset: number; end: number; length: number }
+interface Value {
+  name: string; type: string; ttl: string; length: number; columns: string[]; rows: Cell[][]; next: string; part?: Part;
+  groups?: Group[]; all_groups?: number; nodes?: JSONNode[];
+}
+interface JSONNode { name: string; type: string; bytes: number; text: string; path: string; whole: string }
 interface Limit {
   maxmemory: number; keys: number; bytes: number; counted_percent: number; full: boolean; hits: number; misses: number; evictions: number;
 }
@@ -76,8 +81,10 @@ interface State {
   self: string; beat: number; samples: Sample[]; health?: Health; members?: Members; positions: Record<string, number[]>;
   tablets: Tablet[]; changes: ClusterEvent[]; proposed: string[]; warnings: string[]; refused: Record<string, string>;
 }
-/** A view draws the state after each change. It calls open when the visitor enters it. */
-interface View { draw(): void; open?(): void }
+/** A view draws the state after each change. open is called when the visitor enters it, and when its address changes. */
+interface View { draw(): void; open?(entered: boolean): void }
+/** The address of the view Data. key is the id of the open key. */
+interface Place { db: string; search: string; key: string | null }
 type Child = Node | string | false | null | undefined;
 
 // The scripts in lib define d3 and uPlot. The types of uPlot declare its name themselves.
