@@ -368,7 +368,7 @@ func (n *Node) connect(c *core.Core, l net.Listener, key ed25519.PrivateKey, boo
 	n.worker = newWorker(n.loops.Main(), c, n.store, int(n.cfg.Memory)/8, n.log)
 	n.worker.evaluated = n.store.Evaluated
 	n.worker.adoptTLS = n.tls.adopt
-	n.publisher = newPublisher(n.self, n.server.Load, n.log)
+	n.publisher = newPublisher(n.self, n.cfg.Memory, n.server.Load, n.log)
 	n.worker.publisher, n.publisher.notices, c.Notices().Audience.Subscriptions = n.publisher, c.Notices(), n.publisher
 	n.links, n.publisher.hub.Links = c.Membership().Links(), c.Membership().Links()
 	lk := peerHandler{n.worker, n.publisher}

@@ -13,6 +13,7 @@ import (
 	"github.com/quorddb/quord/internal/cluster/peer"
 	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/front/server"
+	"github.com/quorddb/quord/internal/node/config"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/serving/notices"
@@ -62,9 +63,15 @@ type publisher struct {
 	substitute *pubsub.ChangedKeys // guarded by mu
 }
 
-func newPublisher(self ident.NodeID, server func() *server.Server, log *slog.Logger) *publisher {
+func newPublisher(self ident.NodeID, memory config.Size, server func() *server.Server, log *slog.Logger) *publisher {
+	hub, started := pubsub.New(self), time.Now()
+	hub.MaxQueue = max(hub.MaxQueue, int(memory/16))
+	hub.Wall = func(at time.Duration) time.Duration {
+		now := wall() // reads both clocks
+		return time.Duration(now.UnixNano()) - now.Sub(started) + at
+	}
 	return &publisher{
-		self: self, log: log, started: time.Now(), server: server, hub: pubsub.New(self),
+		self: self, log: log, started: started, server: server, hub: hub,
 		messages: map[ident.NodeID][]pubsub.Arrival{}, questions: map[ident.NodeID][]pubsub.Asked{},
 	}
 }
@@ -165,7 +172,12 @@ func (p *publisher) deliver(from ident.NodeID) {
 	for work := takeWork(p, p.messages, from); work != nil; work = takeWork(p, p.messages, from) {
 		if s := p.server(); s != nil {
 			for i := range work {
-				work[i].Clients = p.once(s, &work[i].Message, from)
+				if !work[i].Loss {
+					work[i].Clients = p.once(s, &work[i].Message, from)
+				} else if n := s.DropSubscribers(work[i].Age); n > 0 {
+					p.log.Warn("closed the connections of subscribers, because another node could not keep their messages while this one was slow or out of reach",
+						"from", from, "clients", n)
+				}
 			}
 		}
 		p.do(func(h *pubsub.Hub) { h.Delivered(work) })

@@ -94,7 +94,9 @@ func (p *Process) deliver() {
 	messages := p.messages.arrived
 	p.messages.arrived = nil
 	for i := range messages {
-		messages[i].Clients = p.w.audience.receive(p, &messages[i].Message)
+		if !messages[i].Loss { // the clients of a simulation keep their connections
+			messages[i].Clients = p.w.audience.receive(p, &messages[i].Message)
+		}
 	}
 	p.publishing(func(h *pubsub.Hub) { h.Delivered(messages) })
 }

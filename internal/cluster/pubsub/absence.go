@@ -1,30 +1,38 @@
 package pubsub
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/codec"
 	"github.com/quorddb/quord/internal/base/ident"
 )
 
-const (
-	// A message with a stamp waits for an absent member for keepUnsent, as far as such messages fit into maxUnsent bytes.
-	keepUnsent = 5 * time.Second
-	maxUnsent  = 4 << 20
-	// unsentCost is the memory of such a message without its text.
-	unsentCost = 256
-	// countLosses is how long the messages for an absent member count as lost. After that, it is probably dead.
-	countLosses = 30 * time.Second
-)
+// keepFor is how long a message waits for another node.
+const keepFor = 30 * time.Second
 
 // absence is a member from the end of its connection until it has announced its subscriptions on a new one.
 type absence struct {
 	id    ident.NodeID
 	since time.Duration
 	interests
+	exchange
 	unsent fifo[sent]
 	bytes  int // of unsent
-	search search
+	// abandoned is set if messages for the member are lost, and no further ones are kept.
+	abandoned bool
+	search    search
+}
+
+// exchange is the state of the messages between two nodes that outlasts their connection.
+type exchange struct {
+	met      bool   // an earlier connection has come as far as the subscriptions
+	last     uint64 // number of the latest message to the other node
+	accepted uint64 // number of the latest message from the other node
+	// lost is set if the other node has yet to be told of lost messages. The latest of them was published at lostAt.
+	lost   bool
+	lostAt time.Duration
 }
 
 // absence returns the absence of a member, or nil.
@@ -37,67 +45,102 @@ func (h *Hub) absence(id ident.NodeID) *absence {
 
 // beginAbsence takes over the subscriptions and the unanswered messages of a connection that has ended.
 func (h *Hub) beginAbsence(p *peer) {
-	if h.absence(p.id) != nil { // so the connection had neither
+	if a := h.absence(p.id); a != nil { // so the connection had neither
+		a.accepted = p.accepted
 		return
 	}
-	a := &absence{id: p.id, since: h.now, interests: p.interests}
+	a := &absence{id: p.id, since: h.now, interests: p.interests, exchange: p.exchange}
+	a.met = a.met || p.complete
 	h.absent = append(h.absent, a)
-	for _, m := range p.open.all() {
-		h.keep(a, m)
-	}
-	for _, m := range p.queue.all() {
-		h.keep(a, m.sent)
+	for _, m := range slices.Concat(p.open.all(), p.queue.all()) {
+		switch {
+		case m.isLoss():
+			a.lost, a.lostAt = true, max(a.lostAt, m.published)
+		case !m.changes: // clients forget all keys when a connection ends
+			a.keep(m)
+		}
 	}
 	if !h.members[p.id] {
 		h.endAbsence(a)
 	}
+	h.limitUnsent()
 }
 
-// keep keeps a message for an absent member, or counts it as lost. Only its stamp lets the member tell whether it has had the message.
-func (h *Hub) keep(a *absence, m sent) {
-	if m.stamped == nil || a.bytes+m.size+unsentCost > maxUnsent {
-		h.count.Lost++
-		return
-	}
+func (a *absence) keep(m sent) {
 	m.pub = nil
 	a.unsent.push(m)
-	a.bytes += m.size + unsentCost
+	a.bytes += m.memory()
 }
 
-// resume sends the messages that have waited for a node.
+// unsentBytes returns the memory of the messages for all absent members.
+func (h *Hub) unsentBytes() (bytes int) {
+	for _, a := range h.absent {
+		bytes += a.bytes
+	}
+	return bytes
+}
+
+// limitUnsent abandons the absent members with the longest queues until the others fit into Hub.MaxQueue.
+func (h *Hub) limitUnsent() {
+	for h.unsentBytes() > h.MaxQueue {
+		h.abandon(slices.MaxFunc(h.absent, func(a, b *absence) int { return cmp.Compare(a.bytes, b.bytes) }))
+	}
+}
+
+// abandon drops the messages for an absent member, and keeps no further ones. Its subscribers will be disconnected anyway.
+func (h *Hub) abandon(a *absence) {
+	h.count.Lost += uint64(a.unsent.len())
+	h.forget(&a.interests)
+	a.unsent, a.bytes, a.abandoned = fifo[sent]{}, 0, true
+}
+
+// resume sends the messages that have waited for a node, apart from those that it has accepted on the last connection.
 func (h *Hub) resume(p *peer) {
 	a := h.absence(p.id)
 	if a == nil {
 		return
 	}
+	if a.abandoned {
+		p.lost, p.lostAt = true, h.now
+	}
+	p.lost = p.lost && p.greeting.met // otherwise the subscribers have ended with their process
 	for a.unsent.len() > 0 {
-		old := a.unsent.pop()
-		m, stamp := *old.stamped, *old.stamped.Stamp
-		stamp.Again, stamp.Age, m.Stamp = true, stamp.Age+h.now-old.at, &stamp
-		if p.wants(m.hash(), m.Patterns) {
-			p.queue.push(queued{sent{size: old.size, at: h.now, stamped: &m}, m.appendBody(nil)})
-			p.queueBytes += old.size
+		m := a.unsent.pop()
+		r := codec.NewReader(m.body)
+		message := decodeBody(&r)
+		mayRepeat := m.number > 0 && !p.greeting.met
+		switch {
+		case m.number > 0 && m.number <= p.greeting.accepted:
+			continue
+		case !p.wants(message.hash(), message.Patterns):
+			continue
+		case message.Stamp != nil:
+			message.Stamp.Again, message.Stamp.Age = true, message.Stamp.Age+h.now-m.at
+			m.body = message.body()
+		case mayRepeat || !p.greeted:
+			h.count.Lost++
+			continue
 		}
+		m.number, m.at, m.delayed = 0, h.now, p.greeted
+		p.enqueue(m)
 	}
 	h.endAbsence(a)
 	h.pump(p)
 }
 
 func (h *Hub) endAbsence(a *absence) {
-	h.count.Lost += uint64(a.unsent.len())
-	h.forget(&a.interests)
+	h.abandon(a)
 	h.absent = slices.DeleteFunc(h.absent, func(o *absence) bool { return o == a })
 }
+
+// expired reports whether a message has waited for keepFor. The time in which this node stood still does not count.
+func (h *Hub) expired(m *sent) bool { return h.now-max(m.at, h.tickingSince) >= keepFor }
 
 // tickAbsent gives up old messages, and looks for detours. It returns true if members are absent.
 func (h *Hub) tickAbsent() bool {
 	for _, a := range slices.Clone(h.absent) {
-		for a.unsent.len() > 0 && h.now-a.unsent.front().at >= keepUnsent {
-			a.bytes -= a.unsent.pop().size + unsentCost
-			h.count.Lost++
-		}
-		if h.now-a.since >= countLosses {
-			h.forget(&a.interests)
+		if a.unsent.len() > 0 && h.expired(a.unsent.front()) {
+			h.abandon(a)
 		}
 		switch {
 		case !h.members[a.id]:

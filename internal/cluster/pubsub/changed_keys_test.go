@@ -47,7 +47,7 @@ func FuzzChangedKeys(f *testing.F) {
 func TestLostChangesHaveASubstitute(t *testing.T) {
 	for name, lose := range map[string]func(w *world, publish func(name []byte)){
 		"queue": func(_ *world, publish func([]byte)) {
-			for range 2 * maxQueue >> 20 {
+			for range 2 * minQueue >> 20 {
 				publish(make([]byte, 1<<20))
 			}
 		},
@@ -68,7 +68,7 @@ func TestLostChangesHaveASubstitute(t *testing.T) {
 			})
 			var last ChangedKeys
 			messages := 0
-			for range 2 * answerWithin / tick {
+			for range (keepFor + answerWithin) / tick {
 				for w.transfer(0, 1) || w.transfer(1, 0) || len(w.nodes[1].arrived) > 0 {
 					arrived := w.nodes[1].arrived
 					w.nodes[1].arrived = nil

@@ -3,6 +3,8 @@ package pubsub
 import (
 	"encoding/binary"
 	"errors"
+	"math"
+	"time"
 
 	"github.com/quorddb/quord/internal/base/codec"
 )
@@ -18,7 +20,12 @@ const (
 	kindReceived
 	kindQuestion
 	kindAnswer
+	kindDelayed
+	kindLoss
 )
+
+// greetingTicket marks the answer that is a greeting. No question has that ticket, so older versions ignore the frame.
+const greetingTicket = math.MaxUint64
 
 // withStamp is added to the kind of a message with a Stamp, and withMaster to that of one with a Master.
 const withStamp, withMaster Kind = 0x80, 0x40
@@ -48,6 +55,14 @@ type (
 		number uint64
 		size   int // of the frame
 		Message
+		loss          bool
+		delayed, more bool // more is set if another delayed message follows
+		wall          time.Duration
+	}
+	// greeting tells a node which of its messages have arrived on earlier connections; see exchange.
+	greeting struct {
+		met      bool
+		accepted uint64
 	}
 	received struct {
 		first   uint64
@@ -109,24 +124,14 @@ func Decode(frame []byte) (Frame, error) {
 		}
 		f = k
 	case kindMessage:
-		m := &message{number: r.Uvarint(), size: len(frame)}
-		m.Kind = Kind(r.Byte())
-		if m.Kind&withStamp != 0 {
-			m.Kind, m.Stamp = m.Kind&^withStamp, DecodeStamp(&r)
-		}
-		if m.Kind&withMaster != 0 {
-			m.Kind &^= withMaster
-			r.Fill(m.Master[:])
-		}
-		if m.Kind != Channel && m.Kind != Shard {
-			r.Fail()
-		}
-		m.Channel = r.Blob()
-		for range r.Count(1) {
-			m.Patterns = append(m.Patterns, string(r.Blob()))
-		}
-		m.Payload = r.Rest()
+		f = &message{number: r.Uvarint(), size: len(frame), Message: decodeBody(&r)}
+	case kindDelayed:
+		number, age := r.Uvarint(), time.Duration(r.Uvarint())
+		m := &message{number: number, size: len(frame), delayed: true, wall: time.Duration(r.Uvarint()), more: r.Byte() == 1, Message: decodeBody(&r)}
+		m.Age = age
 		f = m
+	case kindLoss:
+		f = &message{number: r.Uvarint(), size: len(frame), loss: true, Message: Message{Age: time.Duration(r.Uvarint())}}
 	case kindReceived:
 		a := &received{first: r.Uvarint()}
 		for len(r.Rest()) > 0 {
@@ -136,7 +141,12 @@ func Decode(frame []byte) (Frame, error) {
 	case kindQuestion:
 		f = &question{ticket: r.Uvarint(), text: r.Rest()}
 	case kindAnswer:
-		f = &answer{ticket: r.Uvarint(), text: r.Rest()}
+		ticket := r.Uvarint()
+		if ticket == greetingTicket {
+			f = &greeting{met: r.Byte() == 1, accepted: r.Uvarint()}
+		} else {
+			f = &answer{ticket: ticket, text: r.Rest()}
+		}
 	default:
 		return nil, ErrDamaged
 	}
@@ -144,6 +154,31 @@ func Decode(frame []byte) (Frame, error) {
 		return nil, ErrDamaged
 	}
 	return f, nil
+}
+
+// decodeBody decodes the output of Message.appendBody.
+func decodeBody(r *codec.Reader) (m Message) {
+	m.Kind = Kind(r.Byte())
+	if m.Kind&withStamp != 0 {
+		m.Kind, m.Stamp = m.Kind&^withStamp, DecodeStamp(r)
+	}
+	if m.Kind&withMaster != 0 {
+		m.Kind &^= withMaster
+		r.Fill(m.Master[:])
+	}
+	if m.Kind != Channel && m.Kind != Shard {
+		r.Fail()
+	}
+	m.Channel = r.Blob()
+	for range r.Count(1) {
+		m.Patterns = append(m.Patterns, string(r.Blob()))
+	}
+	m.Payload = r.Rest()
+	return m
+}
+
+func (g greeting) append(b []byte) []byte {
+	return binary.AppendUvarint(appendFlag(appendTicket(b, kindAnswer, greetingTicket, nil), g.met), g.accepted)
 }
 
 func (a *announced) appendWhole(b []byte) []byte {
@@ -173,8 +208,11 @@ func appendChanges(b []byte, from uint64, list []change) []byte {
 }
 
 func appendKnown(b []byte, number uint64, again bool) []byte {
-	b = binary.AppendUvarint(append(b, byte(kindKnown)), number)
-	if again {
+	return appendFlag(binary.AppendUvarint(append(b, byte(kindKnown)), number), again)
+}
+
+func appendFlag(b []byte, set bool) []byte {
+	if set {
 		return append(b, 1)
 	}
 	return append(b, 0)
@@ -183,6 +221,29 @@ func appendKnown(b []byte, number uint64, again bool) []byte {
 // appendNumber appends the beginning of a message frame, and appendBody the rest.
 func appendNumber(b []byte, number uint64) []byte {
 	return binary.AppendUvarint(append(b, byte(kindMessage)), number)
+}
+
+// appendDelayed is appendNumber for a delayed message.
+func appendDelayed(b []byte, number uint64, age, wall time.Duration, more bool) []byte {
+	b = binary.AppendUvarint(binary.AppendUvarint(append(b, byte(kindDelayed)), number), uint64(age))
+	return appendFlag(binary.AppendUvarint(b, uint64(wall)), more)
+}
+
+func appendLoss(b []byte, number uint64, age time.Duration) []byte {
+	return binary.AppendUvarint(binary.AppendUvarint(append(b, byte(kindLoss)), number), uint64(age))
+}
+
+// body returns the output of appendBody, mostly with one allocation.
+func (m *Message) body() []byte {
+	const framing, stampBytes = 4, 32
+	size := framing + len(m.Channel) + len(m.Payload)
+	if m.Stamp != nil || !m.Master.IsZero() {
+		size += stampBytes
+	}
+	for _, t := range m.Patterns {
+		size += 2 + len(t)
+	}
+	return m.appendBody(make([]byte, 0, size))
 }
 
 func (m *Message) appendBody(b []byte) []byte {

@@ -4,7 +4,7 @@ import (
 	"testing"
 )
 
-// Messages pass a broken link in both directions, also after the first relay has gone. Without any way, they count as lost.
+// Messages pass a broken link in both directions, also after the first relay has gone. Without any way, they wait.
 func TestMessagesTakeADetour(t *testing.T) {
 	w := connected(t, 4)
 	ends := w.nodes[:2]
@@ -18,7 +18,7 @@ func TestMessagesTakeADetour(t *testing.T) {
 			w.settle()
 			w.publish(n, Message{Channel: []byte("a")})
 			w.settle()
-			if got, lost := w.published[len(w.published)-1].pub.Clients, n.hub.Metrics().Lost; got != want || int64(lost) != 1-want {
+			if got, lost := w.published[len(w.published)-1].pub.Clients, n.hub.Metrics().Lost; got != want || lost != 0 {
 				t.Fatalf("%s: the message of node %d reaches %d clients, and %d are lost", state, n.index, got, lost)
 			}
 		}

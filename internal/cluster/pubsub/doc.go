@@ -8,20 +8,23 @@
 // # Promises
 //
 //   - Once the other nodes know a subscription (Hub.Await), it gets each message that a client publishes later on any node,
-//     as long as the connection between the two nodes lives.
+//     or its node is told of the loss (Arrival.Loss). That holds while the processes of both nodes live.
 //   - The messages that one node publishes reach another one in their order, each at most once. Publication.Clients counts
 //     the clients that have been sent the message.
 //   - No client waits for another node for more than Patience. A node for which a client has waited that long is late.
 //     Nobody waits for it until it has answered everything.
 //
-// A message is lost for the subscribers on a node if it has no stamp and the connection breaks before the answer, if maxQueue bytes wait
-// for it while it is late, or if it is late with its subscriptions. If it told of changed keys (CacheTopic), the node gets a
-// substitute when there is room: any key may have changed.
+// A message is lost for the subscribers on a node if it has waited for keepFor, or if Hub.MaxQueue bytes wait already. The node is told so before
+// it gets a later message, and disconnects its subscribers. If the message told of changed keys (CacheTopic), the node gets a substitute instead:
+// any key may have changed. A subscription that a late or absent node does not know yet misses that node's messages without a notice.
 //
 // # Broken connections
 //
-// Two members without a connection take a detour through a third one (detour.go). Until that stands, the messages with a Stamp
-// wait for a few seconds, together with those that had no answer (absence.go). The receiver drops those that it has seen (stamp.go).
+// Two members without a connection take a detour through a third one (detour.go). Until some connection stands, the messages wait, together
+// with those that had no answer (absence.go). Their numbers continue from one connection to the next, and each begins with a greeting that
+// names the latest accepted one. So none is sent twice. The receiver merges the delayed messages of all nodes (merge.go).
+//
+// A node of format 7 sends no greeting. It gets only the delayed messages with a Stamp, and drops those that it has seen (stamp.go).
 //
 // # How the nodes know each other's subscriptions
 //
@@ -50,7 +53,7 @@
 //	               and the hash (8 bytes) or the pattern (blob)
 //	0x82 known     number up to which the subscriptions are known; 1 byte: 1 asks for everything again; then perhaps
 //	               origin and number of the latest ChangedKeys, which older versions ignore
-//	0x83 message   number from 1 in each connection, kind (1 byte; 2: of a shard channel; since format 6, plus 128 if a
+//	0x83 message   number, kind (1 byte; 2: of a shard channel; since format 6, plus 128 if a
 //	               stamp follows; since format 7, plus 64 if the 16 bytes of its master follow), channel (blob), matching
 //	               patterns (count, then blobs), payload (the rest)
 //	0x84 received  number of a message, then for it and the messages after it: the clients that have been sent it
@@ -58,6 +61,11 @@
 //	0x86 answer    ticket, text (the rest)
 //	0x86 relayed   0, step (1 byte; 0: invite, 2: open, 4: carry, 6: close; plus 1 from the relay on), the node at the other
 //	               end (16 bytes), number of the detour, the carried frame (the rest)
+//	0x86 greeting  2⁶⁴-1, 1 byte: 1 if this process has had a connection to the node; number of the latest accepted message.
+//	               It precedes each whole. The next two frames go only to a node that has sent it
+//	0x87 delayed   number, age in nanoseconds, wall clock at its publication in nanoseconds, 1 byte: 1 if another delayed
+//	               message follows; then a message from its kind on
+//	0x88 loss      number, as of a message; age of the latest lost message in nanoseconds
 //
 // A stamp is a place, term, ordinal, time, unlocked index, 0 or the age in nanoseconds plus 1, and the prepared places after
 // their count. A place is the first slot, the slot after the last one, and the index.

@@ -17,6 +17,11 @@ const Patience = time.Second
 type Hub struct {
 	// Links makes the hub wait longer for far nodes. It may be nil.
 	Links *links.Table
+	// MaxQueue is the number of bytes that may wait for a node while no client waits for it, and for all absent members together.
+	// New sets a default, which the caller may raise before the first event.
+	MaxQueue int
+	// Wall converts a time of At into the time since 1970. If it is nil, all nodes must have the same monotonic clock.
+	Wall func(time.Duration) time.Duration
 
 	self     ident.NodeID
 	now      time.Duration
@@ -29,6 +34,9 @@ type Hub struct {
 	changes  uint64 // see Subscriptions
 	waits    []*Wait
 	stopped  bool
+	merge    merge
+	// tickedAt is the time of the latest Tick, and tickingSince that of the latest one after an interruption.
+	tickedAt, tickingSince time.Duration
 	// substitute takes the place of all messages of CacheTopic so far, for a node that has missed one.
 	substitute ChangedKeys
 
@@ -66,7 +74,7 @@ type Metrics struct {
 	Channels, MaxChannels         int // announced by this node
 	PatternBytes, MaxPatternBytes int
 	Nodes, Late                   int // connected nodes, and those among them that are late
-	Queued, MaxQueued             int // bytes that wait for the node with the longest queue
+	Queued, MaxQueued             int // bytes that wait for the node with the longest queue, or for all absent members
 	Sent, Received                uint64
 	// Lost counts messages that did not reach a node, as far as this one knows.
 	Lost uint64
@@ -74,7 +82,7 @@ type Metrics struct {
 
 // New returns the Hub of a node without connections and subscriptions.
 func New(self ident.NodeID) *Hub {
-	return &Hub{self: self, own: newAnnounced(), patterns: newPatterns(), questions: map[uint64]*Question{}}
+	return &Hub{MaxQueue: minQueue, self: self, own: newAnnounced(), patterns: newPatterns(), questions: map[uint64]*Question{}}
 }
 
 // patience has a round trip for the frames that are under way, one for the next ones, and one for a lost packet.
@@ -82,6 +90,13 @@ func (h *Hub) patience() time.Duration { return h.Links.Wait(Patience, 3) }
 
 // At sets the time of the events that follow, on a monotonic clock.
 func (h *Hub) At(now time.Duration) { h.now = now }
+
+func (h *Hub) wall(at time.Duration) time.Duration {
+	if h.Wall == nil {
+		return at
+	}
+	return h.Wall(at)
+}
 
 // Send calls send with each frame that is to be sent, in order. send must not keep the frame.
 func (h *Hub) Send(send func(to ident.NodeID, frame []byte)) {
@@ -119,7 +134,8 @@ func (h *Hub) notify(w Waiter) { h.news.Ended = append(h.news.Ended, w) }
 // Metrics returns the metrics of the Hub.
 func (h *Hub) Metrics() Metrics {
 	m := h.count
-	m.Channels, m.MaxChannels, m.PatternBytes, m.MaxPatternBytes, m.MaxQueued = len(h.own.channels.list), maxChannels, h.own.bytes, maxPatternBytes, maxQueue
+	m.Channels, m.MaxChannels, m.PatternBytes, m.MaxPatternBytes, m.MaxQueued = len(h.own.channels.list), maxChannels, h.own.bytes, maxPatternBytes, h.MaxQueue
+	m.Queued = h.unsentBytes()
 	for _, p := range h.peers {
 		if p.connected {
 			m.Nodes++
@@ -197,6 +213,9 @@ func (h *Hub) connect(id ident.NodeID, way detour) *peer {
 	p := &peer{id: id, connected: true, link: h.links, detour: way, since: h.now, all: true}
 	h.news.Detoured = h.news.Detoured || !p.direct()
 	h.add(p)
+	if a := h.absence(id); a != nil {
+		p.exchange = a.exchange
+	}
 	h.announce(p)
 	return p
 }
@@ -220,6 +239,10 @@ func (h *Hub) Stop() {
 // Tick does the work that is due. It has to be called a few times within Patience until it returns false, and again
 // after the next event.
 func (h *Hub) Tick() (again bool) {
+	if h.now-h.tickedAt > Patience {
+		h.tickingSince = h.now
+	}
+	h.tickedAt = h.now
 	for len(h.waits) > 0 && h.now-h.waits[0].at >= h.patience() { // the first one has waited longest
 		number := h.waits[0].number
 		for _, p := range slices.Clone(h.peers) {
@@ -235,7 +258,8 @@ func (h *Hub) Tick() (again bool) {
 		}
 		again = h.check(p) || again
 	}
-	again = h.tickAbsent() || again
+	h.advance()
+	again = h.tickAbsent() || len(h.merge.senders) > 0 || again
 	return h.tickQuestions() || again
 }
 

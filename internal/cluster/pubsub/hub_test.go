@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"pgregory.net/rapid"
 )
@@ -55,16 +56,32 @@ func TestPromises(t *testing.T) {
 		for _, n := range w.nodes { // if the end of a detour was lost, the next frame finds it
 			w.subscribe(n, Topic{Channel, "last"})
 		}
-		for range (countLosses + 2*answerWithin) / tick {
-			w.settle()
-			w.tick()
+		w.pass(rapid.SampledFrom([]time.Duration{3 * answerWithin, keepFor + answerWithin}).Draw(t, "outage"))
+		for _, n := range w.nodes {
+			for _, o := range w.nodes {
+				if relays := w.relays(n, o); relays && n.hub.peer(o.hub.self) == nil {
+					t.Fatalf("node %d has no detour to node %d", n.index, o.index)
+				} else if !relays && !w.connected(n.index, o.index) && n.hub.peer(o.hub.self) != nil {
+					t.Fatalf("node %d still expects node %d", n.index, o.index)
+				}
+			}
 		}
-		w.settle()
+		for a := range w.nodes {
+			for b := range a {
+				w.connect(a, b)
+			}
+		}
+		w.pass(keepFor + answerWithin)
 		w.check()
 	})
 }
 
-// check checks a world in which nothing is on its way.
+// relays reports whether a third node is connected to two others.
+func (w *world) relays(a, b *node) bool {
+	return a != b && slices.ContainsFunc(w.nodes, func(r *node) bool { return w.connected(a.index, r.index) && w.connected(r.index, b.index) })
+}
+
+// check checks a world in which all nodes are connected, and nothing is on its way.
 func (w *world) check() {
 	for i, p := range w.published {
 		if want := map[bool]int{true: 1}[p.waits]; p.ended != want {
@@ -78,8 +95,8 @@ func (w *world) check() {
 		}
 	}
 	for _, n := range w.nodes {
-		if n.awaiting > 0 {
-			w.t.Fatalf("clients of node %d wait for subscriptions", n.index)
+		if n.awaiting > 0 || len(n.hub.merge.senders) > 0 {
+			w.t.Fatalf("clients of node %d wait for subscriptions or for a merge", n.index)
 		}
 		patterns := map[string]int{}
 		count := func(of []string) {
@@ -90,11 +107,7 @@ func (w *world) check() {
 		count(n.hub.own.patterns.list)
 		for _, o := range w.nodes {
 			p := n.hub.peer(o.hub.self)
-			relays := func(r *node) bool { return w.connected(n.index, r.index) && w.connected(r.index, o.index) }
-			if o == n || !w.connected(n.index, o.index) && !slices.ContainsFunc(w.nodes, relays) {
-				if p != nil {
-					w.t.Fatalf("node %d still expects node %d", n.index, o.index)
-				}
+			if o == n {
 				continue
 			}
 			if p == nil {
@@ -355,6 +368,8 @@ func TestCandidates(t *testing.T) {
 func FuzzReceive(f *testing.F) {
 	stamped := (&Message{Stamp: &Stamp{Again: true, Prepared: []Place{{Index: 1}}}}).appendBody(appendNumber(nil, 1))
 	f.Add(stamped)
+	f.Add((&Message{}).appendBody(appendDelayed(nil, 1, time.Second, time.Hour, true)))
+	f.Add(appendLoss(nil, 1, time.Second))
 	f.Add((&Message{Master: id(2)}).appendBody(appendNumber(nil, 1)))
 	relay := New(id(0))
 	relay.sendRelayed(id(1), relayed{step: stepCarry, passed: true, other: id(2), number: 1, text: stamped})

@@ -11,12 +11,14 @@ const (
 	// window is the number of bytes of messages that may be on their way to a node without an answer, and one message
 	// more.
 	window = 1 << 20
-	// maxQueue is the number of bytes that may wait for a node while no client waits for it.
-	maxQueue = 16 << 20
+	// minQueue is the default of Hub.MaxQueue.
+	minQueue = 16 << 20
+	// sentBytes is the memory of a waiting message without its body.
+	sentBytes = 96
 	// maxArrived is the number of bytes of another node's messages that may wait for their delivery. The other node keeps
 	// to its window, unless answers are lost.
 	maxArrived = 16 * window
-	// answerWithin is how long the answer to a frame may take. Then the frame counts as lost.
+	// answerWithin is how long the confirmation of subscriptions may take. Then their frame counts as lost.
 	answerWithin = 5 * time.Second
 )
 
@@ -29,6 +31,10 @@ type peer struct {
 	partners  []ident.NodeID // the nodes whose frames this node has relayed to it
 	since     time.Duration  // when the node connected or became a member
 	late      bool           // no client waits for it
+
+	exchange
+	greeted  bool // the node has sent a greeting, so it knows delayed messages
+	greeting greeting
 
 	// The subscriptions on the other node.
 	complete bool   // they are known
@@ -44,32 +50,32 @@ type peer struct {
 	mark      Mark          // of its latest confirmation
 
 	// Messages to the other node.
-	last       uint64     // number of the latest one
 	open       fifo[sent] // without an answer
 	openBytes  int
-	queue      fifo[queued]
+	queue      fifo[sent]
 	queueBytes int
 	missed     bool // one of CacheTopic was lost, and the node needs Hub.substitute
 
 	// Messages from the other node.
-	heard   uint64 // number of the latest one
+	heard   uint64 // number of the latest one on this connection
 	arrived int    // bytes that are not delivered yet
+	backlog backlog
 }
 
 // sent is a message without an answer.
 type sent struct {
-	size    int
-	at      time.Duration
-	pub     *Publication // nil if no client waits
-	changes bool         // of CacheTopic
-	stamped *Message     // the message if it has a stamp
+	body      []byte // shared by all nodes; nil for the notice of a loss
+	number    uint64 // 0 while the message waits in a queue
+	published time.Duration
+	at        time.Duration // when it began to wait for this connection
+	pub       *Publication  // nil if no client waits
+	changes   bool          // of CacheTopic
+	delayed   bool          // it has waited for a connection, and is sent with its age
 }
 
-// queued is a message for which the window has no room.
-type queued struct {
-	sent
-	body []byte
-}
+func (m *sent) isLoss() bool { return m.body == nil }
+
+func (m *sent) memory() int { return sentBytes + cap(m.body) }
 
 // interests are the subscriptions on another node.
 type interests struct {
@@ -123,7 +129,7 @@ func (h *Hub) check(p *peer) bool {
 		p.announce, p.all = false, true
 		h.announce(p)
 	}
-	for p.open.len() > 0 && h.now-p.open.front().at >= answerWithin {
+	for p.open.len() > 0 && h.expired(p.open.front()) {
 		h.loseFirst(p)
 	}
 	h.pump(p)
@@ -150,11 +156,14 @@ func (h *Hub) announce(p *peer) {
 	if !p.connected || p.announce || !p.all && p.confirmed == h.own.number {
 		return
 	}
-	h.frame(p.id)
 	list, ok := h.own.since(p.confirmed)
 	if ok && !p.all {
+		h.frame(p.id)
 		h.out = appendChanges(h.out, p.confirmed, list)
 	} else {
+		h.frame(p.id)
+		h.out = greeting{met: p.met, accepted: p.accepted}.append(h.out)
+		h.frame(p.id)
 		h.out = h.own.appendWhole(h.out)
 	}
 	p.announce, p.announced, p.sentAt, p.all = true, h.own.number, h.now, false
@@ -171,6 +180,11 @@ func (h *Hub) handle(p *peer, f Frame) {
 	switch f := f.(type) {
 	case *relayed:
 		h.handleRelayed(p, f)
+	case *greeting:
+		if !p.complete {
+			p.greeted, p.greeting = true, *f
+			p.last = max(p.last, f.accepted) // the node may have had messages of an earlier process
+		}
 	case *whole:
 		if !p.complete || f.number >= p.number {
 			h.replace(p, f)
@@ -240,6 +254,10 @@ func (h *Hub) confirm(p *peer, again bool) {
 
 // handleKnown handles the confirmation of announcements.
 func (h *Hub) handleKnown(p *peer, f *known) {
+	if p.backlog == backlogUnknown {
+		p.backlog = backlogOver
+		h.advance()
+	}
 	switch {
 	case f.again:
 		p.announce, p.all = false, true

@@ -2,6 +2,7 @@ package pubsub
 
 import (
 	"encoding/binary"
+	"time"
 
 	"github.com/quorddb/quord/internal/base/ident"
 )
@@ -26,41 +27,43 @@ func (h *Hub) Candidates(dst []string, channel []byte) []string {
 }
 
 // Publish sends a message to all other nodes with subscribers for it. It returns false if no node has to answer; then the
-// owner is not notified. Publish keeps a reference to the message only if it has a stamp.
+// owner is not notified. Publish keeps no reference to the bytes of the message.
 func (h *Hub) Publish(pub *Publication) (waits bool) {
-	hash, size := pub.hash(), len(pub.Channel)+len(pub.Payload)
+	hash := pub.hash()
 	substitute, changes := pub.Substitute()
 	if changes {
 		h.substitute = substitute
 	}
-	var stamped *Message
-	if pub.Stamp != nil {
-		const stampBytes, positionBytes = 32, 10
-		stamped, size = &pub.Message, size+stampBytes+positionBytes*len(pub.Stamp.Prepared)
+	var body []byte
+	outgoing := func() sent {
+		if body == nil {
+			body = pub.body()
+		}
+		return sent{body: body, published: h.now, at: h.now, changes: changes}
 	}
 	for _, a := range h.absent {
 		if !changes && a.wants(hash, pub.Patterns) {
-			h.keep(a, sent{size: size, at: h.now, stamped: stamped})
+			a.keep(outgoing())
 		}
 	}
+	h.limitUnsent()
 	for _, p := range h.peers {
 		if !p.wants(hash, pub.Patterns) {
 			continue
 		}
-		m := sent{size: size, at: h.now, pub: pub, changes: changes, stamped: stamped}
-		if p.late || pub.Owner == nil {
-			m.pub = nil
+		m := outgoing()
+		if !p.late && pub.Owner != nil {
+			m.pub = pub
 		}
 		switch {
-		case p.queue.len() == 0 && p.hasRoom(size):
-			h.begin(p, m)
-			h.out = pub.appendBody(h.out)
-		case (m.pub == nil || pub.Expendable) && p.queueBytes+size > maxQueue:
-			h.lose(p, m)
+		case p.queue.len() == 0 && p.hasRoom(len(m.body)):
+			h.reportLoss(p)
+			h.transmit(p, m)
+		case (m.pub == nil || pub.Expendable) && p.queueBytes+m.memory() > h.MaxQueue:
+			h.lose(p, &m)
 			continue
 		default: // a client that waits has only a few messages in the queue
-			p.queue.push(queued{m, pub.appendBody(nil)})
-			p.queueBytes += size
+			p.enqueue(m)
 		}
 		if changes {
 			p.missed = false // the number of this message shows a loss, too
@@ -75,42 +78,68 @@ func (h *Hub) Publish(pub *Publication) (waits bool) {
 // hasRoom reports whether the window permits another message.
 func (p *peer) hasRoom(size int) bool { return p.open.len() == 0 || p.openBytes+size <= window }
 
-// begin begins the frame of a message. The caller appends the body to Hub.out.
-func (h *Hub) begin(p *peer, m sent) {
+func (p *peer) enqueue(m sent) {
+	p.queue.push(m)
+	p.queueBytes += m.memory()
+}
+
+// transmit gives a message the next number, and sends it.
+func (h *Hub) transmit(p *peer, m sent) {
 	p.last++
+	m.number = p.last
 	p.open.push(m)
-	p.openBytes += m.size
+	p.openBytes += len(m.body)
 	h.count.Sent++
 	h.frame(p.id)
-	h.out = appendNumber(h.out, p.last)
+	age := h.now - m.published
+	switch {
+	case m.isLoss():
+		h.out = appendLoss(h.out, m.number, age)
+	case m.delayed:
+		h.out = appendDelayed(h.out, m.number, age, h.wall(m.published), p.queue.len() > 0 && p.queue.front().delayed)
+	default:
+		h.out = appendNumber(h.out, m.number)
+	}
+	h.out = append(h.out, m.body...)
+}
+
+// reportLoss tells a node of lost messages. The notice precedes all later messages, so no subscriber gets one after a gap.
+func (h *Hub) reportLoss(p *peer) {
+	if p.lost && p.greeted && p.complete {
+		p.lost = false
+		h.transmit(p, sent{published: p.lostAt, at: h.now})
+	}
 }
 
 // pump sends the messages in the queue for which there is room, and then the substitute for lost ones.
 func (h *Hub) pump(p *peer) {
-	for p.queue.len() > 0 && p.hasRoom(p.queue.front().size) {
-		q := p.queue.pop()
-		p.queueBytes -= q.size
-		h.begin(p, q.sent)
-		h.out = append(h.out, q.body...)
+	h.reportLoss(p)
+	for p.queue.len() > 0 && p.hasRoom(len(p.queue.front().body)) {
+		m := p.queue.pop()
+		p.queueBytes -= m.memory()
+		h.transmit(p, m)
 	}
 	if p.missed && p.queue.len() == 0 && p.hasRoom(0) {
 		p.missed = false
 		m := h.substitute.Message()
-		h.begin(p, sent{size: len(m.Channel) + len(m.Payload), at: h.now, changes: true})
-		h.out = m.appendBody(h.out)
+		h.transmit(p, sent{body: m.body(), published: h.now, at: h.now, changes: true})
 	}
 }
 
 // lose counts a lost message. If it told of changed keys, the node gets a substitute as soon as there is room. Otherwise clients would
-// keep old values until the next change of any key.
-func (h *Hub) lose(p *peer, m sent) {
+// keep old values until the next change of any key. After the loss of any other message, the node disconnects its subscribers.
+func (h *Hub) lose(p *peer, m *sent) {
 	h.count.Lost++
-	p.missed = p.missed || m.changes
+	if m.changes {
+		p.missed = true
+		return
+	}
+	p.lost, p.lostAt = true, max(p.lostAt, m.published)
 }
 
 // loseFirst ends the wait for the answer to the earliest message, which is lost.
 func (h *Hub) loseFirst(p *peer) {
-	h.lose(p, *p.open.front())
+	h.lose(p, p.open.front())
 	h.closeFirst(p, 0)
 }
 
@@ -129,7 +158,7 @@ func (h *Hub) answered(pub *Publication, clients uint64) {
 // closeFirst ends the wait for the answer to the earliest message.
 func (h *Hub) closeFirst(p *peer, clients uint64) {
 	m := p.open.pop()
-	p.openBytes -= m.size
+	p.openBytes -= len(m.body)
 	h.answered(m.pub, clients)
 }
 
@@ -154,11 +183,17 @@ func (h *Hub) handleReceived(p *peer, f *received) {
 type Arrival struct {
 	Message
 	From ident.NodeID
+	// Loss is set if the arrival is no message, but the notice that messages for this node are lost. The caller then disconnects the clients
+	// with a subscription that is older than Age.
+	Loss bool
 	// Clients is the number of clients that have been sent the message. The caller sets it for Delivered.
 	Clients int
 
 	link, number uint64
 	size         int
+	delayed      bool
+	at           time.Duration // of the arrival
+	wall         time.Duration // the sender's Hub.Wall when a delayed message was published
 }
 
 // handleMessage accepts a message, unless it comes a second time or after a later one.
@@ -166,10 +201,15 @@ func (h *Hub) handleMessage(p *peer, f *message) {
 	if f.number <= p.heard || p.arrived > maxArrived {
 		return
 	}
-	p.heard = f.number
+	p.heard, p.accepted = f.number, f.number
 	p.arrived += f.size
 	h.count.Received++
-	h.news.Messages = append(h.news.Messages, Arrival{Message: f.Message, From: p.id, link: p.link, number: f.number, size: f.size})
+	if f.more {
+		p.backlog = backlogComing
+	} else if !f.loss {
+		p.backlog = backlogOver
+	}
+	h.arrive(&Arrival{Message: f.Message, From: p.id, Loss: f.loss, link: p.link, number: f.number, size: f.size, delayed: f.delayed, at: h.now, wall: f.wall})
 }
 
 // Delivered answers messages of one node after their delivery, in the order in which they came.
@@ -189,4 +229,6 @@ func (h *Hub) Delivered(messages []Arrival) {
 			next++
 		}
 	}
+	h.merge.undelivered -= len(messages)
+	h.advance()
 }

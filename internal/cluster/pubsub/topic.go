@@ -1,6 +1,8 @@
 package pubsub
 
 import (
+	"time"
+
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/zeebo/xxh3"
 )
@@ -34,6 +36,8 @@ type Message struct {
 	Stamp *Stamp
 	// Master is the leader of the key of a keyspace notification, unless that is the sender. It must be zero before format 7.
 	Master ident.NodeID
+	// Age is set for a message that has waited for a connection to this node. Younger subscriptions do not get it.
+	Age time.Duration
 }
 
 // hash returns the number by which nodes tell each other of a channel.

@@ -35,6 +35,8 @@ type node struct {
 	got      map[int]int // by number of the message: how often it arrived
 	latest   map[int]int // by sender: number of the latest message
 	arrived  []Arrival
+	order    []int // the delivered messages
+	losses   int   // notices of lost messages
 	awaiting int
 }
 
@@ -46,6 +48,7 @@ type published struct {
 	pub     Publication
 	from    int
 	at      time.Duration
+	sent    bool
 	waits   bool
 	ended   int
 	must    map[int]bool // nodes that have to get it
@@ -136,16 +139,16 @@ func (w *world) disconnect(a, b int) {
 	}
 	delete(w.links, [2]int{a, b})
 	delete(w.links, [2]int{b, a})
-	w.do(w.nodes[a], func() { w.nodes[a].hub.Disconnected(id(b)) })
-	w.do(w.nodes[b], func() { w.nodes[b].hub.Disconnected(id(a)) })
-	for _, p := range w.published { // frames on their way are lost, and waiting ones may arrive later
-		if p.from == a {
+	for _, p := range w.published { // a client that still waits for the subscriptions goes on without them
+		if p.from == a && !p.sent {
 			delete(p.must, b)
 		}
-		if p.from == b {
+		if p.from == b && !p.sent {
 			delete(p.must, a)
 		}
 	}
+	w.do(w.nodes[a], func() { w.nodes[a].hub.Disconnected(id(b)) })
+	w.do(w.nodes[b], func() { w.nodes[b].hub.Disconnected(id(a)) })
 }
 
 // transfer lets the first frame of a connection arrive.
@@ -180,6 +183,13 @@ func (w *world) transfer(from, to int) bool {
 func (w *world) deliver(n *node) {
 	for i := range n.arrived {
 		m := &n.arrived[i]
+		if m.Loss {
+			n.losses++
+			for _, p := range w.published {
+				delete(p.must, n.index)
+			}
+			continue
+		}
 		var number int
 		if _, err := fmt.Sscan(string(m.Payload), &number); err != nil {
 			w.t.Fatal(err)
@@ -195,6 +205,7 @@ func (w *world) deliver(n *node) {
 			w.t.Fatalf("message %d arrived at node %d, which has no subscriber", number, n.index)
 		}
 		n.got[number]++
+		n.order = append(n.order, number)
 		n.latest[from] = number
 		m.Clients = n.subscribers(&p.pub.Message)
 		p.clients += m.Clients
@@ -248,7 +259,7 @@ func (w *world) publish(n *node, m Message) {
 }
 
 func (w *world) send(n *node, p *published) {
-	p.at = w.now
+	p.at, p.sent = w.now, true
 	m := &p.pub.Message
 	for _, o := range w.nodes {
 		at := n.hub.peer(o.hub.self)
@@ -322,6 +333,15 @@ func (w *world) settle() {
 			}
 		}
 	}
+}
+
+// pass lets some time pass, in which everything arrives.
+func (w *world) pass(d time.Duration) {
+	for range d / tick {
+		w.settle()
+		w.tick()
+	}
+	w.settle()
 }
 
 func (w *world) tick() {

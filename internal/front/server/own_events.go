@@ -13,9 +13,9 @@ func (s *Server) Receive(m *pubsub.Message) (clients int) {
 	if !s.params.Load().ownEvents || m.Stamp != nil || !isKeyspaceEvent(m) {
 		return s.Deliver(m)
 	}
-	clients = pushToPlain(s.topics.find(pubsub.Channel, m.Channel), []byte("message"), m.Channel, m.Payload)
+	clients = pushToPlain(s.topics.find(pubsub.Channel, m.Channel), m, []byte("message"), m.Channel, m.Payload)
 	for _, p := range m.Patterns {
-		clients += pushToPlain(s.topics.find(pubsub.Pattern, []byte(p)), []byte("pmessage"), []byte(p), m.Channel, m.Payload)
+		clients += pushToPlain(s.topics.find(pubsub.Pattern, []byte(p)), m, []byte("pmessage"), []byte(p), m.Channel, m.Payload)
 	}
 	return clients
 }
@@ -29,7 +29,7 @@ func isKeyspaceEvent(m *pubsub.Message) bool {
 }
 
 // pushToPlain sends a push to the subscribers of a topic that are not cluster-aware, and returns their number. t may be nil.
-func pushToPlain(t *topic, words ...[]byte) (clients int) {
+func pushToPlain(t *topic, m *pubsub.Message, words ...[]byte) (clients int) {
 	if t == nil {
 		return 0
 	}
@@ -39,7 +39,7 @@ func pushToPlain(t *topic, words ...[]byte) (clients int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, sub := range t.subscriptions {
-		if !sub.session.clusterAware {
+		if !sub.session.clusterAware && sub.gets(m) {
 			sub.session.push(message)
 			clients++
 		}

@@ -2,6 +2,7 @@ package server
 
 import (
 	"sync/atomic"
+	"time"
 
 	"github.com/quorddb/quord/internal/base/loop"
 	"github.com/quorddb/quord/internal/cluster/pubsub"
@@ -17,11 +18,11 @@ func (s *Server) Deliver(m *pubsub.Message) (clients int) {
 	}
 	var body []byte
 	if t := s.topics.find(m.Kind, m.Channel); t != nil {
-		clients += s.push(t, encodeFor(t, m, &body), m.Stamp)
+		clients += s.push(t, encodeFor(t, m, &body), m)
 	}
 	for _, p := range m.Patterns {
 		if t := s.topics.find(pubsub.Pattern, []byte(p)); t != nil {
-			clients += s.push(t, encodeFor(t, m, &body), m.Stamp)
+			clients += s.push(t, encodeFor(t, m, &body), m)
 		}
 	}
 	return clients
@@ -60,12 +61,12 @@ func appendBody(text []byte, m *pubsub.Message) []byte {
 }
 
 // push sends a message to all subscribers of a topic, and returns their number.
-func (s *Server) push(t *topic, message *message, stamp *pubsub.Stamp) (clients int) {
+func (s *Server) push(t *topic, message *message, m *pubsub.Message) (clients int) {
 	t.mu.Lock()
 	t.idle = t.idle[:0]
 	wait := false
 	for _, sub := range t.subscriptions {
-		if !sub.gets(stamp) {
+		if !sub.gets(m) {
 			s.topics.withheld.Add(1)
 			continue
 		}
@@ -85,7 +86,21 @@ func (s *Server) push(t *topic, message *message, stamp *pubsub.Stamp) (clients 
 	return clients
 }
 
-// Withheld returns how often a subscription was too young for a repeated message.
+// DropSubscribers closes the connections with a subscription that is older than a lost message, and returns their number. Their clients then
+// know that they have missed messages, as when Redis closes the connection of a slow subscriber.
+func (s *Server) DropSubscribers(age time.Duration) (clients int) {
+	lost := time.Now().Add(-age)
+	for _, c := range s.topics.subscribersWith(func(sub *subscription) bool { return !sub.since.After(lost) }) {
+		if !c.killed.Swap(true) {
+			s.counted.slow.Add(1)
+			c.disconnect()
+			clients++
+		}
+	}
+	return clients
+}
+
+// Withheld returns how often a subscription was too young for a repeated or delayed message.
 func (s *Server) Withheld() uint64 { return s.topics.withheld.Load() }
 
 // publish executes PUBLISH or SPUBLISH. The reply follows when the other nodes have answered.

@@ -45,9 +45,12 @@ type subscription struct {
 	at       int    // guarded by topic.mu: index in topic.subscriptions
 }
 
-// gets reports whether the subscription gets a message with a stamp, which may be nil.
-func (s *subscription) gets(stamp *pubsub.Stamp) bool {
-	return stamp == nil || !stamp.Again || stamp.Reaches(s.since, time.Now())
+// gets reports whether the subscription is old enough for a message. That is in doubt only if the message is delayed or repeated.
+func (s *subscription) gets(m *pubsub.Message) bool {
+	if m.Age > 0 && time.Since(s.since) < m.Age {
+		return false
+	}
+	return m.Stamp == nil || !m.Stamp.Again || m.Stamp.Reaches(s.since, time.Now())
 }
 
 func newTopics() *topics { return &topics{seed: maphash.MakeSeed()} }

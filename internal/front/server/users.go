@@ -34,8 +34,8 @@ func (s *Server) AdoptUsers(stored acl.Users, f format.Number) {
 	if !subscribers {
 		return
 	}
-	for _, c := range s.topics.subscribersWith(func(c *session, t pubsub.Topic) bool {
-		return changed[c.rights.account.Load()] && !c.rights.allowsTopic(t)
+	for _, c := range s.topics.subscribersWith(func(sub *subscription) bool {
+		return changed[sub.session.rights.account.Load()] && !sub.session.rights.allowsTopic(sub.topic.Topic)
 	}) {
 		expel(c)
 	}
@@ -82,7 +82,7 @@ func (r *rights) checkFeeds() {
 }
 
 // subscribersWith returns the session of each subscription that passes a test. The test must take no lock.
-func (t *topics) subscribersWith(test func(*session, pubsub.Topic) bool) (found []*session) {
+func (t *topics) subscribersWith(test func(*subscription) bool) (found []*session) {
 	for kind := range pubsub.Kind(pubsub.Kinds) {
 		t.names(kind, func(name string) bool {
 			x := t.find(kind, []byte(name))
@@ -92,7 +92,7 @@ func (t *topics) subscribersWith(test func(*session, pubsub.Topic) bool) (found 
 			x.mu.Lock()
 			defer x.mu.Unlock()
 			for _, sub := range x.subscriptions {
-				if test(sub.session, x.Topic) {
+				if test(sub) {
 					found = append(found, sub.session)
 				}
 			}
