@@ -320,7 +320,7 @@ func (c *Core) systemTargets() []ident.NodeID {
 		size = 3
 	}
 	preferred := c.members.Registry().InLeaderZone
-	targets := moveToFront(pickByZone(moveToFront(slices.Concat(voters, others), preferred), size, c.members.Registry().Zone), preferred)
+	targets := moveToFront(pickByZone(moveToFront(slices.Concat(voters, others), preferred), size, c.members.Registry().Domains()), preferred)
 	targets = append(targets, down[:min(len(down), size-len(targets))]...)
 	return outage.KeepAbsent(c.members, d, targets, size)
 }

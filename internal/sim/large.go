@@ -36,7 +36,7 @@ func (w *World) FoundMany(nodes int) ([]*Machine, error) {
 	if err != nil {
 		return nil, err
 	}
-	targets, err := placement.NewMap(reg.Tokens(nil), w.slots, w.cfg.Replicas, reg.Zone)
+	targets, err := placement.NewMap(reg.Tokens(nil), w.slots, w.cfg.Replicas, reg.Domains())
 	if err != nil {
 		return nil, err
 	}

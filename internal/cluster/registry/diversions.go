@@ -21,7 +21,7 @@ type Divert struct {
 
 // Place returns the targets of all tablets among the members that keep accepts; nil accepts all. The leaders are not evened out yet.
 func (r *Registry) Place(keep func(*Member) bool) (*placement.Map, error) {
-	m, err := placement.NewMap(r.Tokens(keep), r.slots, r.settings.Replicas, r.Zone)
+	m, err := placement.NewMap(r.Tokens(keep), r.slots, r.settings.Replicas, r.Domains())
 	if err != nil {
 		return nil, err
 	}

@@ -190,8 +190,9 @@ func (p *plan) replace(t *survey.Tablet, from, target ident.NodeID) (_ move, ok 
 func (p *plan) receiver(t *survey.Tablet, from ident.NodeID, candidates []*member) (best *member) {
 	targets := p.placed.Targets(t.Number)
 	rest := slices.DeleteFunc(slices.Clone(targets), func(id ident.NodeID) bool { return id == from })
+	zone := p.registry.Domains()
 	addsZone := func(id ident.NodeID) bool {
-		return !slices.ContainsFunc(rest, func(other ident.NodeID) bool { return p.registry.Zone(other) == p.registry.Zone(id) })
+		return !slices.ContainsFunc(rest, func(other ident.NodeID) bool { return zone(other) == zone(id) })
 	}
 	needsZone, needs := addsZone(from), p.scale.Needs(int64(t.Load.Bytes))
 	for _, m := range candidates {

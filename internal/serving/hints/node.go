@@ -52,8 +52,9 @@ func (h nodeHost) Holders() []ident.NodeID {
 		m, _ := members.Member(id)
 		return !live || n.Status.Closing || n.Status.DiskLow || n.Status.DiskInMemory || m.State == registry.Leaving
 	})
+	zone := members.Domains()
 	rank := func(id ident.NodeID) (r int) {
-		if members.Zone(id) == members.Zone(h.node.Self) {
+		if zone(id) == zone(h.node.Self) {
 			r += 2
 		}
 		if id.Compare(h.node.Self) < 0 {
