@@ -75,7 +75,7 @@ type Config struct {
 	// message more; default 32 MiB. A client that is further behind is disconnected.
 	MaxPushed int
 	// MaxSubscribed bounds the memory of the subscriptions of all clients, in bytes; default 256 MiB. A subscription takes
-	// 256 bytes and the length of its name.
+	// 256 bytes and the length of its name. Each client may have 2 KiB of them in any case.
 	MaxSubscribed int64
 	// MaxCached bounds the memory for the keys that clients with CLIENT TRACKING have read, in bytes; default 256 MiB. A key takes
 	// 128 bytes, the length of its name, and four to eight bytes for each reader. Beyond the bound, clients are told to forget keys.

@@ -168,7 +168,7 @@ func TestSubscribersAreShown(t *testing.T) {
 	})
 }
 
-// The subscriptions of one client must not exhaust the memory, nor exclude those of others.
+// One client gets the whole budget for subscriptions. It must not exhaust the memory, nor exclude a few subscriptions of others.
 func TestSubscriptionsAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newPipedServer(t, Config{MaxSubscribed: 10_000, MaxKey: 500}, newFakeNode(t, 16))
@@ -182,11 +182,14 @@ func TestSubscriptionsAreBounded(t *testing.T) {
 			}
 			n++
 		}
-		if n < 18 || n > 20 {
+		if n != 10_000/(subscriptionBytes+2) {
 			t.Errorf("one client has got %d subscriptions", n)
 		}
 		c := s.patient()
 		c.wantPrefix(`["subscribe" "a" (integer) 1]`, "SUBSCRIBE", "a")
+		if got := c.do("SUBSCRIBE", "b", "c", "d", "e", "f", "g", "h"); !strings.Contains(got, "OOM") || !strings.Contains(got, "--memory") {
+			t.Errorf("a client gets %s for more than a few subscriptions beyond the budget", got)
+		}
 		greedy.asks("UNSUBSCRIBE 0 1", `>["unsubscribe" "0" (integer) `+fmt.Sprint(n-1)+"]", `>["unsubscribe" "1" (integer) `+fmt.Sprint(n-2)+"]")
 		greedy.asks("SUBSCRIBE x", `>["subscribe" "x" (integer) `+fmt.Sprint(n-1)+"]")
 		c.wantPrefix("(error) ERR a channel of 501 bytes is over the limit", "SUBSCRIBE", strings.Repeat("x", 501))

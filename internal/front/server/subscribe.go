@@ -10,8 +10,12 @@ import (
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
-// subscriptionBytes is the approximate memory of a subscription, without its name.
-const subscriptionBytes = 256
+const (
+	// subscriptionBytes is the approximate memory of a subscription, without its name.
+	subscriptionBytes = 256
+	// freeSubscriptions is the memory for subscriptions that a client gets even if others have used up Config.MaxSubscribed.
+	freeSubscriptions = 2 << 10
+)
 
 // topicKind is a kind of topics, with the words of its replies.
 type topicKind struct {
@@ -86,19 +90,17 @@ func (c *session) newTopics(k topicKind, names [][]byte) (topics []pubsub.Topic,
 			return nil, fmt.Sprintf("ERR a %s of %d bytes is over the limit of %d bytes", k.noun, len(name), limit)
 		}
 		// Topics beyond the memory of all clients are refused below, so the list need not have them.
-		if size <= c.srv.cfg.MaxSubscribed && c.subscriptions.of[k.Kind][string(name)] == nil && !seen[string(name)] {
+		if size <= max(c.srv.cfg.MaxSubscribed, freeSubscriptions) && c.subscriptions.of[k.Kind][string(name)] == nil && !seen[string(name)] {
 			size += int64(subscriptionBytes + len(name))
 			t := pubsub.Topic{Kind: k.Kind, Name: string(name)}
 			seen[t.Name] = true
 			topics = append(topics, t)
 		}
 	}
-	// A client may take as much memory as it leaves to others, so that none can use up all of it.
-	mine, all := c.resize(topics, 1)
-	if free := c.srv.cfg.MaxSubscribed - all; len(topics) > 0 && mine > free {
+	if mine, all := c.resize(topics, 1); len(topics) > 0 && mine > freeSubscriptions && all > c.srv.cfg.MaxSubscribed {
 		c.resize(topics, -1)
-		return nil, fmt.Sprintf("OOM no memory for these subscriptions: those of this client would take at least %d bytes, and %d of %d would remain",
-			mine, max(free, 0), c.srv.cfg.MaxSubscribed)
+		return nil, fmt.Sprintf("OOM no memory for these subscriptions: those of all clients would take at least %d bytes, and this node has %d for them, "+
+			"a sixteenth of --memory", all, c.srv.cfg.MaxSubscribed)
 	}
 	return topics, ""
 }
