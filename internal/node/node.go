@@ -59,6 +59,7 @@ type Node struct {
 	net       *peer.Transport
 	links     *links.Table
 	publisher *publisher
+	dismissal dismissal
 	server    atomic.Pointer[server.Server] // set when the node is a member
 	console   *httpd.Server
 	pages     *web.Console
@@ -299,6 +300,7 @@ func (n *Node) coreConfig(pub ed25519.PublicKey, boot uint64) core.Config {
 			Key: pub, Boot: boot, Addresses: n.addrs, Zone: n.cfg.Zone, Weight: n.cfg.Weight, Tokens: n.cfg.Tokens,
 			Ring: ring.LAN(), Seed: binary.LittleEndian.Uint64(seed[:]), Join: n.cfg.Join, Seeded: len(n.cfg.Join) > 0,
 			AsksForToken: n.cfg.AsksForToken(), Token: n.cfg.Token, CommandMemory: commandMemory(&n.cfg), Link: n.linkTo,
+			DismissClients: n.dismissClients,
 		},
 		Store: n.store, MaxValue: int(n.cfg.MaxValue), RequestTimeout: n.cfg.RequestTimeout, Behind: n.store.Behind, MovesSoon: n.store.CheckpointSoon,
 		Growth: growth, Version: n.build.Version, OutOfMemory: n.outOfMemory.Store, AccessBytes: int(sharesOf(n.cfg.Memory).accesses),

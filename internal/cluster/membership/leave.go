@@ -80,14 +80,14 @@ func (m *Membership) startLeave() {
 // Leaving reports whether the node hands over its replicas, so that TickLeave has to be called.
 func (m *Membership) Leaving() bool { return m.phase == phaseLeaving }
 
-// TickLeave takes this node out of the ring and the registry, once it no longer holds any replicas.
+// TickLeave takes this node out of the ring and the registry, once it no longer holds any replicas and its clients have finished.
 func (m *Membership) TickLeave(holds bool) {
 	self, ok := m.Registry().Member(m.self)
 	switch {
 	case ok && m.cancelLeave(&self, holds):
 	case ok && self.State != registry.Leaving:
 		m.setOwnState(registry.Leaving) // the node was marked down and up again, which replaced that state
-	case !holds:
+	case !holds && (m.cfg.DismissClients == nil || m.cfg.DismissClients()):
 		m.ring.Leave(m.now)
 		m.drainRing()
 		// This command may be delayed until the node was marked down and up again, and holds replicas again. The

@@ -48,6 +48,9 @@ type Config struct {
 	Bootstrap *Bootstrap
 	// Link returns the link to another node. It may be nil.
 	Link func(ident.NodeID) links.Link
+	// DismissClients is called again and again once a leaving node holds no replicas. It begins to end the work of the node's clients,
+	// and returns true when that has ended. It must not wait, and may be nil.
+	DismissClients func() bool
 }
 
 // Joiner describes this node for its admission, without tokens.

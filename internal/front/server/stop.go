@@ -55,7 +55,7 @@ func (d *Dump) Stop(ctx context.Context, mode StopMode) error {
 	}
 	s := d.srv
 	s.cfg.Saver.CancelAll() // the clients that wait for it get their replies
-	admit := s.dismissClients()
+	admit := s.DismissClients()
 	s.cfg.Saver.CancelAll()
 	d.endCut()
 	if mode == StopSaving {
@@ -107,9 +107,9 @@ func (d *Dump) saveNow(ctx context.Context, why operator.Reason) error {
 	return save.Wait(s.stopping)
 }
 
-// dismissClients lets all clients finish their batches within CloseTimeout, and closes their connections. It spares clients that wait in
-// SHUTDOWN, and those of ConnectSetup. New connections wait until admit is called, or until the server closes.
-func (s *Server) dismissClients() (admit func()) {
+// DismissClients lets all clients finish their batches within CloseTimeout, and closes their connections. It spares clients that wait in
+// SHUTDOWN or QUORD.LEAVE, and those of ConnectSetup. New connections wait until admit is called, or until the server closes.
+func (s *Server) DismissClients() (admit func()) {
 	admitted := make(chan struct{})
 	s.mu.Lock()
 	s.admitted = admitted

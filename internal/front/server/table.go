@@ -168,6 +168,10 @@ func newTable() (map[*eval.Spec]*entry, *entry, error) {
 }
 
 func operate(c *session, args [][]byte, out []byte) []byte {
+	if len(args) == 1 && is(args[0], "quord.leave") {
+		c.shutsDown.Store(true)
+		defer c.shutsDown.Store(false)
+	}
 	recheck := func() string { return c.rights.check(c.srv.table[command.Resolve(args)], args) }
 	resume, before := yieldToCut(c, args), len(out)
 	out = c.srv.operator.Handle(c.fenced(), c.addr, uint8(c.database.Load()), recheck, args, out)

@@ -1,0 +1,37 @@
+package node
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// removeWithin is how long a leaving node keeps its clients away while the cluster records that it has left.
+const removeWithin = 10 * time.Second
+
+// dismissal is the end of the clients' work at a node that leaves. The other nodes answer no requests of a former member, so the running ones
+// have to finish before.
+type dismissal struct {
+	begun sync.Once
+	done  atomic.Bool
+}
+
+// dismissClients implements membership.Config.DismissClients.
+func (n *Node) dismissClients() bool {
+	s, d := n.server.Load(), &n.dismissal
+	if s == nil {
+		return true
+	}
+	d.begun.Do(func() {
+		n.spawn(func() {
+			admit := s.DismissClients()
+			d.done.Store(true)
+			select {
+			case <-n.worker.done:
+			case <-time.After(removeWithin): // the system group may lack a majority for long
+				admit()
+			}
+		})
+	})
+	return d.done.Load()
+}
