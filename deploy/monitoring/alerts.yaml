@@ -27,6 +27,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Tablets of {{ $labels.job }} with too few replicas: {{ $value }}"
+      - alert: QuordZoneAbsent
+        expr: max by (job) (quord_cluster_tablets_in_one_zone) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A zone of {{ $labels.job }} stays away. Tablets that the loss of another one would stop: {{ $value }}"
       - alert: QuordRequestsFail
         expr: sum by (job) (rate(quord_errors_total{code=~"TRYAGAIN|CLUSTERDOWN|UNCERTAIN|NOQUORUM|OOM"}[5m])) / sum by (job) (rate(quord_commands_total[5m])) > 0.01
         for: 10m

@@ -342,6 +342,9 @@ func (c *Core) StatusInfo() admin.Status {
 	if few := c.advice.FewCopies(); few != "" {
 		out.Warnings = append(out.Warnings, few)
 	}
+	if _, warning := c.advice.InOneZone(); warning != "" {
+		out.Warnings = append(out.Warnings, warning)
+	}
 	c.clocks.Explain(&out)
 	layouts.ExplainWritable(&out, c.members.Registry().Layout())
 	layouts.ExplainMoves(&out, c.members.Registry())

@@ -16,9 +16,13 @@ import (
 func (n *Node) healthMetrics(e httpd.Emitter) {
 	var s admin.Status
 	var slow []ident.NodeID
+	inOneZone := 0
 	stuck := n.worker.doUnlessStuck(n.ctx, func(c *core.Core) {
 		s = c.StatusInfo()
 		slow, _ = disks.Slow(c.Membership())
+		if c.Membership().Registry() != nil {
+			inOneZone, _ = c.Remedies().InOneZone()
+		}
 	})
 	if stuck != nil {
 		return
@@ -27,6 +31,7 @@ func (n *Node) healthMetrics(e httpd.Emitter) {
 	e.Gauge("quord_cluster_healthy", "1 while this node finds the cluster healthy.", gauge(s.Healthy))
 	e.Gauge("quord_cluster_tablets", "Tablets of the cluster.", float64(s.Tablets.Total))
 	e.Gauge("quord_cluster_tablets_leaderless", "Tablets of the cluster for which this node knows no leader.", float64(s.Tablets.Unavailable))
+	e.Gauge("quord_cluster_tablets_in_one_zone", "Tablets of the cluster whose majority belongs in one zone, because another zone has been down for --replace-after.", float64(inOneZone))
 	e.Gauge("quord_cluster_history_bytes", "Size of the changes that all tablets keep, without their other replicas.", float64(s.HistoryBytes))
 	for state, count := range map[string]int{"up": s.Nodes.Up, "suspect": s.Nodes.Suspect, "down": s.Nodes.Down} {
 		e.Gauge("quord_cluster_nodes", "Members of the cluster, by their state at this node.", float64(count), "state", state)

@@ -32,6 +32,7 @@ var troubles = []trouble{
 	{"QuordClusterSilent", "quord_build_info", "1x9 stale", 10, 12},
 	{"QuordTabletsWithoutLeader", "quord_cluster_tablets_leaderless", "0x9 1x80", 10, 11},
 	{"QuordTabletsLackReplicas", "quord_tablets_lacking", "0x9 1x80", 39, 41},
+	{"QuordZoneAbsent", "quord_cluster_tablets_in_one_zone", "0x9 4x80", 14, 16},
 	{"QuordRequestsFail", `quord_errors_total{code="TRYAGAIN"}`, "0+5x20 150+50x60", 30, 40},
 	{"QuordDiskFillsUp", "quord_store_disk_free_bytes", "201x9 199x80", 24, 26},
 	{"QuordDiskFillsUp", "quord_store_disk_free_bytes", "300000-1000x90", 70, 80},
