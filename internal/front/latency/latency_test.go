@@ -3,6 +3,7 @@ package latency
 import (
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -79,6 +80,36 @@ func TestWarning(t *testing.T) {
 		if s := statusOf(&r); len(s.Warnings) == 1 != c.warns || s.Latency.Reads.Missed != c.warns || s.Latency.Writes.Missed {
 			t.Errorf("%s: %+v, with the warnings %q", name, s.Latency, s.Warnings)
 		}
+	}
+}
+
+// A node that often stands still is named at every node, although all measured requests are quick. One pause, or old ones, cause no warning.
+func TestPauses(t *testing.T) {
+	var calm, often, seldom Recorder
+	pause := func(r *Recorder, times int, length time.Duration) {
+		for range times {
+			r.Woke(WakeEvery)
+			r.Woke(WakeEvery + length)
+		}
+	}
+	pause(&calm, 100, leastPause-1)
+	pause(&calm, leastPauses-1, time.Hour)
+	if s := statusOf(&calm); len(s.Warnings) > 0 {
+		t.Errorf("few or short pauses: %q", s.Warnings)
+	}
+	pause(&seldom, leastPauses, leastPause)
+	pause(&often, 4, 600*time.Millisecond)
+	often.Tick()
+	pause(&often, 3, 400*time.Millisecond)
+	s := statusOf(&seldom, &calm, &often)
+	if len(s.Warnings) != 1 || !strings.Contains(s.Warnings[0], "7 times in the last minute, once for 600ms") || !strings.HasSuffix(s.Warnings[0], "pauses: 1") {
+		t.Errorf("two nodes with pauses: %q", s.Warnings)
+	}
+	for range recentPeriods {
+		often.Tick()
+	}
+	if s := statusOf(&often); len(s.Warnings) > 0 {
+		t.Errorf("a minute later: %q", s.Warnings)
 	}
 }
 

@@ -57,6 +57,7 @@ type Recorder struct {
 
 	mu     sync.Mutex
 	starts [periods][kinds]counts // at the beginning of each period, by its number
+	pauses [recentPeriods]Pauses  // in each period, by its number
 	period int
 }
 
@@ -97,6 +98,7 @@ func (r *Recorder) Tick() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.period++
+	r.pauses[r.period%recentPeriods] = Pauses{}
 	for k := range kinds {
 		r.starts[r.period%periods][k] = r.load(k)
 	}
@@ -106,7 +108,7 @@ func (r *Recorder) Tick() {
 func (r *Recorder) Report() (out Report) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	out.Nodes = 1
+	out.Nodes, out.Pauses = 1, r.recentPauses()
 	for k := range kinds {
 		now, h := r.load(k), &out.Kinds[k]
 		end := now.all

@@ -15,8 +15,9 @@ const leastLate, leastPeriods, recentPeriods = 20, 4, 6
 
 // Report has the latest requests of some nodes. Nodes exchange it as JSON.
 type Report struct {
-	Nodes int              `json:"nodes"`
-	Kinds [kinds]histogram `json:"kinds"`
+	Nodes  int              `json:"nodes"`
+	Kinds  [kinds]histogram `json:"kinds"`
+	Pauses Pauses           `json:"pauses,omitzero"`
 }
 
 type histogram struct {
@@ -41,6 +42,7 @@ func Decode(text []byte) (r Report) {
 // Add adds the requests of other nodes.
 func (r *Report) Add(other *Report) {
 	r.Nodes += other.Nodes
+	r.Pauses.add(other.Pauses)
 	for k := range kinds {
 		h := &r.Kinds[k]
 		for i, n := range other.Kinds[k].Buckets {
@@ -82,11 +84,14 @@ func (h *histogram) describe(judged bool) admin.Percentiles {
 	}
 }
 
-// Explain adds the latency to a status, and a warning for each kind that misses the objective. An objective of 0 means none.
+// Explain adds the latency to a status, and warnings of pauses and of each kind that misses the objective. An objective of 0 means none.
 func (r *Report) Explain(s *admin.Status, objective time.Duration) {
 	s.Latency = &admin.Latency{
 		ObjectiveMillis: objective.Milliseconds(), Nodes: r.Nodes,
 		Reads: r.Kinds[Read].describe(objective > 0), Writes: r.Kinds[Write].describe(objective > 0),
+	}
+	if r.Pauses.Count > 0 {
+		s.Warnings = append(slices.Clip(s.Warnings), r.Pauses.warning())
 	}
 	for k, p := range [kinds]admin.Percentiles{s.Latency.Reads, s.Latency.Writes} {
 		if p.Missed {

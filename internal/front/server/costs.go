@@ -130,14 +130,19 @@ func (c *session) keepLoad() {
 	}
 }
 
-// Measure begins the periods of the latency and of the clients' loads, until ctx ends. Without it, these cover all time.
+// Measure begins the periods of the latency and of the clients' loads, and notes the pauses of the process, until ctx ends. Without it,
+// the periods cover all time.
 func (s *Server) Measure(ctx context.Context) {
-	ticker := time.NewTicker(latency.Period)
+	ticker, wake := time.NewTicker(latency.Period), time.NewTicker(latency.WakeEvery)
 	defer ticker.Stop()
-	for {
+	defer wake.Stop()
+	for woke := time.Now(); ; {
 		select {
 		case <-ctx.Done():
 			return
+		case <-wake.C:
+			s.latency.Woke(time.Since(woke))
+			woke = time.Now()
 		case <-ticker.C:
 			s.beginPeriod(s.cfg.Now())
 		}

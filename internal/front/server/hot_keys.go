@@ -1,6 +1,7 @@
 package server
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -115,7 +116,14 @@ type activity struct {
 	latency latency.Report
 }
 
-func (s *Server) ownActivity() *activity { return &activity{s.hot.Report(), s.latency.Report()} }
+func (s *Server) ownActivity() *activity {
+	a := &activity{s.hot.Report(), s.latency.Report()}
+	if p := &a.latency.Pauses; p.Count > 0 {
+		id := s.backend.Identity()
+		p.Node = fmt.Sprintf("node %.8s (%s)", id.NodeID, id.Addr)
+	}
+	return a
+}
 
 func (a *activity) add(other *activity) {
 	a.keys = append(a.keys, other.keys...)
