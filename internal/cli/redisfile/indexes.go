@@ -4,13 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/quorddb/quord/internal/cli/keycopy"
-	"github.com/quorddb/quord/internal/redis/rdb"
 	"github.com/quorddb/quord/internal/redis/search/catalog"
-	"github.com/quorddb/quord/internal/redis/search/schema"
 )
 
 // Indexes has the search indexes at the end of the files.
@@ -26,7 +23,6 @@ const maxOmitted = 1 << 16
 var (
 	errEncoded  = errors.New("the file has it only in the encoding of the search module")
 	errSynonyms = errors.New("it has synonyms, which Quord lacks")
-	errFiltered = errors.New("it deletes the documents of an index with a FILTER: import an RDB file, or run BGREWRITEAOF first")
 	errDeleted  = errors.New("it deletes the documents of an index whose definition cannot be read: import an RDB file, or run BGREWRITEAOF first")
 )
 
@@ -127,7 +123,7 @@ func deletesDocuments(verb string, options []string) bool {
 	return len(options) == 1 && strings.EqualFold(options[0], "dd")
 }
 
-// deleteDocuments deletes the keys that have a prefix and the type of an index.
+// deleteDocuments deletes the documents of an index. As in Redis, the keys that it could not take stay.
 func (r *replay) deleteDocuments(ctx context.Context, name string) error {
 	d := r.dump.Indexes.Defined.Resolve(name)
 	switch {
@@ -140,18 +136,12 @@ func (r *replay) deleteDocuments(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	if index.Filter != nil {
-		return errFiltered
-	}
-	kind := keycopy.Hash
-	if index.On == schema.JSON {
-		kind = rdb.JSONType
-	}
 	return keycopy.Scan(ctx, r.in(0), "", func(keys []string) error {
-		if keys = slices.DeleteFunc(keys, func(key string) bool { return !index.Holds([]byte(key)) }); len(keys) == 0 {
-			return nil
+		documents, err := r.server.Documents(index, keys)
+		if err != nil || len(documents) == 0 {
+			return err
 		}
-		_, refusal, err := r.do(ctx, 0, keycopy.Command(append([]string{"DEL"}, keys...))...)
+		_, refusal, err := r.do(ctx, 0, keycopy.Command(append([]string{"DEL"}, documents...))...)
 		return errors.Join(refusal, err)
-	}, "TYPE", string(kind))
+	})
 }

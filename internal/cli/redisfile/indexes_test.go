@@ -33,7 +33,9 @@ func TestIndexesOfFiles(t *testing.T) {
 		{snapshot, create + "FLUSHALL", "[] [] []"},
 		{snapshot, create + "FT._ALIASADDIFNX live a; FT.ALIASUPDATE live old", "[" + created + "] [old] []"},
 		{snapshot, "FT._DROPINDEXIFX old DD", "run BGREWRITEAOF first"},
-		{"", "FT.CREATE a FILTER @t==1 SCHEMA t TAG; HSET e t x; FT.DROPINDEX a DD", "run BGREWRITEAOF first"},
+		{"", "FT.CREATE a FILTER @n==1 SCHEMA n NUMERIC; HSET one n 1; HSET two n 2; FT.DROPINDEX a DD", "[] [] [two]"},
+		{"", "FT.CREATE a PREFIX 1 d: SCHEMA n NUMERIC; HSET d:1 n 1; HSET d:2 other x; HSET d:unfit n many; FT.DROP a", "[] [] [d:unfit]"},
+		{"", `FT.CREATE a ON JSON SCHEMA $.n NUMERIC; JSON.SET {t}1 $ {"n":1}; JSON.SET unfit $ {"n":"x"}; HSET h n 1; FT.DROPINDEX a DD`, "[] [] [h unfit]"},
 		{"", create + create + "SELECT 1; FLUSHDB", "[" + created + "] [] []"},
 		{
 			"", create + "FT.ALIASADD x a; FT.ALIASADD y a; FT._ALIASDELIFX x; FT._ALTERIFNX y SCHEMA ADD n NUMERIC",
