@@ -48,7 +48,7 @@ func isProgress(old, values map[string]string) bool {
 	for _, name := range []string{admin.RestoreParameter, admin.StandbyParameter, admin.PromotionParameter, admin.PromotingParameter} {
 		if len(values) == 1 && values[name] != "" && old[name] != "" {
 			now, before := admin.BackupsOf(values), admin.BackupsOf(map[string]string{name: old[name]})
-			return now.Leeway() == before.Leeway()
+			return now.Leeway() == before.Leeway() && now.Restore.IsLoading() == before.Restore.IsLoading()
 		}
 	}
 	return false

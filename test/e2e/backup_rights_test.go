@@ -10,7 +10,8 @@ import (
 	"github.com/quorddb/quord/test/cluster"
 )
 
-// The user of doc/backup.md can write a whole backup and an archive. A thief of its password cannot change keys, users or keyspaces.
+// The user of doc/backup.md can write a whole backup and an archive. A thief of its password cannot change keys, users or keyspaces, or make
+// programs get LOADING.
 func TestTheLeastRightsOfABackup(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../../doc/backup.md")
@@ -58,6 +59,8 @@ func TestTheLeastRightsOfABackup(t *testing.T) {
 		{"QUORD.KEYSPACE", "DELETE", "PREFIX", "fixed:jobs:"},
 		{"QUORD.SETTING", "history", "off"},
 		{"DEL", "fixed:hash"},
+		{"QUORD.BACKUP", "RECORD", "RESTORE", `{"name":"x","loading":true}`},
+		{"QUORD.BACKUP", "RECORD", "RESTORE", `{"name":"x","earlier":{"Loading":true}}`},
 	} {
 		if err := thief.Do(ctx, command...).Err(); err == nil || !strings.HasPrefix(err.Error(), "NOPERM") {
 			t.Errorf("%v: got %v, want NOPERM", command, err)

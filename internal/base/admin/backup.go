@@ -83,6 +83,8 @@ type Restore struct {
 	Lasting int64 `json:"lasting"`
 	// ShiftTTL is the option with which it began.
 	ShiftTTL bool `json:"shift_ttl"`
+	// Loading makes the commands of programs answer ErrLoading. A restore of all keys sets it in an empty cluster, from format 8 on.
+	Loading bool `json:"loading,omitempty"`
 	// ClusterExcess and KeyspaceExcess are the bytes by which the data may meanwhile exceed maxmemory, and the limit of a keyspace.
 	ClusterExcess  int64 `json:"cluster_excess,omitempty"`
 	KeyspaceExcess int64 `json:"keyspace_excess,omitempty"`

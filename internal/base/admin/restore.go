@@ -13,6 +13,12 @@ const SomeKeys = " (some keys, "
 // IsWhole reports whether there is a restore, and whether it has all keys of its backup.
 func (r *Restore) IsWhole() bool { return r != nil && !strings.Contains(r.Name, SomeKeys) }
 
+// IsLoading reports whether there is a restore, and whether programs have to wait for its end.
+func (r *Restore) IsLoading() bool { return r != nil && r.Loading }
+
+// ErrLoading is the error reply to their commands on keys.
+const ErrLoading = "LOADING a restore of all keys is unfinished: if it was interrupted, repeat its command, or give it up with `quord restore --abandon`"
+
 // Standby describes the work of `quord standby follow` or `quord restore --follow` on this cluster.
 type Standby struct {
 	// Source is the beginning of the id of the cluster that the archive comes from.
@@ -113,6 +119,8 @@ const maxStandbyLag = time.Minute
 func (b Backups) Explain(out *Status, now int64) {
 	const advice = "the same command continues it, and `quord restore --abandon` gives it up"
 	switch {
+	case b.Restore.IsLoading():
+		out.Why = append(out.Why, "a restore is unfinished, so commands on keys answer LOADING and backups are refused: "+advice)
 	case b.Restore.IsWhole():
 		out.Why = append(out.Why, "a restore is unfinished, so no key is evicted and backups are refused: "+advice)
 	case b.Restore != nil:

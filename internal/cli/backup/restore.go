@@ -162,7 +162,11 @@ func (r *restoring) fail(ctx context.Context, err error) error {
 		done.KeyspaceExcess = 0
 	}
 	_ = r.recordProgress(ctx, done) // otherwise the next run repeats some keys
-	return fmt.Errorf("%w\nthe restore is unfinished: the same command continues it, and `quord restore --abandon` gives it up", err)
+	effect := ""
+	if done.Loading {
+		effect = ", so commands on keys answer LOADING"
+	}
+	return fmt.Errorf("%w\nthe restore is unfinished%s: the same command continues it, and `quord restore --abandon` gives it up", err, effect)
 }
 
 // Abandon makes the cluster of a node forget its latest unfinished restore, or else its standby, and returns that one. The keys stay.
@@ -229,6 +233,7 @@ func (r *restoring) findStart(ctx context.Context) error {
 	r.keys, r.memory, r.format = keys, s.CommandMemory, format.Number(s.Upgrade.Format)
 	r.done = admin.Restore{Name: r.backup.Name + r.Only.mark() + r.typedMark(), Chunks: len(r.backup.Chunks), ShiftTTL: r.ShiftTTL}
 	earlier := cmp.Or(r.Only.among(s.Backups.Restore), s.Backups.Restore)
+	r.done.Loading = r.Only.All() && r.format.Has(format.LoadingRestores) && (keys == 0 || earlier.IsLoading())
 	refusal := r.Only.checkBeside(s.Backups.Restore)
 	repeats := earlier != nil && sameJob(earlier, &r.done)
 	// The keys of an earlier run may have been deleted since.
@@ -251,9 +256,33 @@ func (r *restoring) findStart(ctx context.Context) error {
 	case earlier != nil && !repeats:
 		return fmt.Errorf("the cluster is not empty (keys: %d), and its unfinished restore is another one, of %q: want that one (with its time for --at), or an empty cluster, or --replace, which keeps its keys", keys, earlier.Name)
 	default:
-		return fmt.Errorf("the cluster is not empty (keys: %d): want an empty one, or --replace to overwrite the keys that the backup has", keys)
+		return notEmpty(keys)
 	}
 	return nil
+}
+
+// checkStillEmpty follows the first record of a restore. Programs could write until then, and the restore would overwrite their keys.
+func (r *restoring) checkStillEmpty(ctx context.Context) error {
+	if !r.done.Loading || r.keys > 0 || r.Replace {
+		return nil
+	}
+	keys, err := CountKeys(ctx, r.cluster)
+	if err == nil && keys == 0 {
+		return nil
+	}
+	if err == nil {
+		err = notEmpty(keys)
+	}
+	ctx, cancel := afterwards(ctx)
+	defer cancel()
+	if ended := recordEnd(ctx, r.cluster, &r.done); ended != nil {
+		return r.fail(ctx, errors.Join(err, ended))
+	}
+	return err
+}
+
+func notEmpty(keys int64) error {
+	return fmt.Errorf("the cluster is not empty (keys: %d): want an empty one, or --replace to overwrite the keys that the backup has", keys)
 }
 
 // CountKeys returns the number of keys in all databases.

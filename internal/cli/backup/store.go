@@ -59,6 +59,9 @@ func (r *restoring) storeAll(ctx context.Context, keys int64) (err error) {
 	if err := r.recordProgress(ctx, r.done); err != nil {
 		return err
 	}
+	if err := r.checkStillEmpty(ctx); err != nil {
+		return err
+	}
 	m := r.meter("restoring", r.done.Stored+r.done.Expired, keys)
 	for restarts := 0; restarts < maxRestarts; restarts++ {
 		before := r.done

@@ -3,7 +3,6 @@ package standby
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/role"
@@ -70,17 +69,11 @@ func (in inspector) RequireNoEarlierTool(warn bool) error {
 func matchingKeys(ctx context.Context, c *target.Quord, database int, match string) (all []string, err error) {
 	err = c.Try(ctx, func(node *client.Client) error {
 		all = nil
-		ask := func(ctx context.Context, commands [][]any) ([]any, error) {
-			replies, err := node.Exchange(ctx, slices.Concat([][]any{{"SELECT", database}}, commands, [][]any{{"SELECT", 0}}))
-			if err != nil {
-				return nil, err
-			}
-			if refusal, refused := replies[0].(client.ReplyError); refused {
-				return nil, refusal
-			}
-			return replies[1 : len(replies)-1], nil
-		}
-		return keycopy.Scan(ctx, ask, match, func(names []string) error {
+		login := target.Looking(node.Login)
+		login.Database = database
+		looker := client.New(login, client.ReplyTimeout)
+		defer looker.Close()
+		return keycopy.Scan(ctx, looker.Exchange, match, func(names []string) error {
 			all = append(all, names...)
 			return nil
 		})

@@ -91,6 +91,9 @@ func open(ctx context.Context, login client.Login, c *target.Quord, o Options) (
 	if c != nil { // the user's node may have failed since
 		login = login.At(c.Login().Addr)
 	}
+	if o.DryRun {
+		login = target.Looking(login)
+	}
 	t.server = migrate.NewTarget(login, migrate.AllDatabases)
 	t.server.DryRun, t.server.Cluster = o.DryRun, c
 	t.keys = &migrate.Mirror{

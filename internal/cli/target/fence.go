@@ -34,6 +34,12 @@ func Following(l client.Login) client.Login {
 	return l
 }
 
+// Looking returns the login of a copy that only reads. It has a mark, so it gets no LOADING during a restore. No role refuses it.
+func Looking(l client.Login) client.Login {
+	l.Greetings = []client.Greeting{{Command: "QUORD.FOLLOW", FailsBy: "NOAUTH"}}
+	return l
+}
+
 // Marked returns a login with the mark of the role that its server has now. So a copy that stalls cannot go on after a later promotion.
 // A server that does not know the command gets the role 0, because it may be upgraded meanwhile. A standby returns its refusal.
 //

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -135,6 +136,9 @@ func (s *waitingSession) reply() {
 func (s *waitingSession) Allow(cmd request.Command) error {
 	if refusal := s.c.rights.check(s.c.lastEntry, cmd.Args); refusal != "" {
 		return fanout.Refusal(refusal)
+	}
+	if s.c.awaitsRestore(s.c.lastEntry) {
+		return fanout.Refusal(admin.ErrLoading)
 	}
 	return nil
 }

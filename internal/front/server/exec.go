@@ -3,6 +3,7 @@ package server
 import (
 	"slices"
 
+	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
@@ -76,6 +77,10 @@ func (c *session) planExec(b *batch, k *call) {
 	cmd := c.command(p.Args()...)
 	k, ok := c.pass(b, k, cmd.Spec, cmd.Args)
 	if !ok {
+		return
+	}
+	if slices.ContainsFunc(t.queue, func(q queuedCommand) bool { return c.awaitsRestore(q.entry) }) {
+		b.inline = resp.AppendError(b.inline, "EXECABORT Transaction discarded because of: "+admin.ErrLoading)
 		return
 	}
 	if problem := c.trail.announceQueue(k, t.queue); problem != "" {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
@@ -120,6 +121,10 @@ func (c *session) decide(b *batch, k *call, cmd resp.Command) {
 		return
 	}
 	switch {
+	case c.awaitsRestore(k.entry):
+		k.rejected = true
+		b.inline = resp.AppendError(b.inline, admin.ErrLoading)
+		return
 	case c.transaction.open && !k.entry.immediate:
 		c.queueCommand(b, k, cmd)
 		return

@@ -10,6 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/front/users"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
+	"github.com/quorddb/quord/internal/redis/resp"
 )
 
 // entry is a command of the table, with its handler and metrics.
@@ -27,6 +28,7 @@ type entry struct {
 	// asksTablets: the handler waits for tablets, and may answer TRYAGAIN or CLUSTERDOWN.
 	asksTablets bool
 	timing      timing
+	usesKeys    bool // see awaitsRestore
 	// waits: the handler may wait for as long as the client says.
 	waits bool
 	// publishes: the command publishes a message. forSubscribers: a client in RESP2 may use it while it has subscriptions.
@@ -118,7 +120,7 @@ var immediate = map[string]bool{"multi": true, "exec": true, "discard": true, "w
 func newTable() (map[*eval.Spec]*entry, *entry, error) {
 	table := map[*eval.Spec]*entry{}
 	add := func(parent, spec *eval.Spec) error {
-		e := &entry{spec: spec, name: spec.FullName(), timing: timingOf(spec)}
+		e := &entry{spec: spec, name: spec.FullName(), timing: timingOf(spec), usesKeys: usesKeys(spec)}
 		e.barrier = spec.Where == eval.Cluster || barriers[e.name] || waitForGroups[e.name]
 		e.asksTablets = spec.Where == eval.Cluster && !strings.HasPrefix(e.name, "quord.") || waitForGroups[e.name]
 		e.staysOnLoop = e.name == "watch" || e.name == "scan" || e.name == "randomkey" || e.name == "wait" || e.name == "waitaof" || e.name == "ft.search"
@@ -171,6 +173,9 @@ func operate(c *session, args [][]byte, out []byte) []byte {
 	if len(args) == 1 && is(args[0], "quord.leave") {
 		c.shutsDown.Store(true)
 		defer c.shutsDown.Store(false)
+	}
+	if problem := c.checkLoadingRecord(args); problem != "" {
+		return resp.AppendError(out, problem)
 	}
 	recheck := func() string { return c.rights.check(c.srv.table[command.Resolve(args)], args) }
 	resume, before := yieldToCut(c, args), len(out)

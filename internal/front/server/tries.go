@@ -50,7 +50,7 @@ func (c *session) followsTry(b *batch, cmd resp.Command) bool {
 		return false
 	}
 	spec, _ := command.Check(cmd.Args, nil)
-	if spec == nil || c.srv.table[spec].handle != nil || !c.fitsTry(b, spec, cmd) {
+	if spec == nil || c.srv.table[spec].handle != nil || c.awaitsRestore(c.srv.table[spec]) || !c.fitsTry(b, spec, cmd) {
 		return false
 	}
 	v := c.rights.now()
