@@ -37,7 +37,7 @@ func backupOfNode(cfg config.Serve, log *slog.Logger) (node.Backup, error) {
 		return nil, usagef("--backup-recipient: %w", err)
 	}
 	progress := backup.Progress{Log: slog.NewLogLogger(log.Handler(), slog.LevelInfo).Writer(), Show: func(string) {}}
-	options := backup.TakeOptions{To: recipients, Version: thisBuild().Version, Queue: true, Progress: progress}
+	options := backup.TakeOptions{To: recipients, Version: thisBuild().Version, Progress: progress}
 	return func(ctx context.Context, connect func() net.Conn) error {
 		options := options
 		options.Since = time.Now().Add(clocksDiffer)

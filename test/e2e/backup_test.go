@@ -86,9 +86,15 @@ func fillAllKinds(ctx context.Context, t *testing.T, db *redis.Client) {
 }
 
 // fixedKeys returns the export of the keys that no client changes.
-func fixedKeys(ctx context.Context, t *testing.T, n *cluster.Node) (lines []string) {
+func fixedKeys(ctx context.Context, t *testing.T, n *cluster.Node) []string {
 	t.Helper()
-	for line := range strings.Lines(expect(ctx, t, n, 0, "", "export", "-", "--match", "fixed:*")) {
+	return withoutTTLs(t, expect(ctx, t, n, 0, "", "export", "-", "--match", "fixed:*"))
+}
+
+// withoutTTLs returns the sorted lines of an export, without the fields that depend on its time.
+func withoutTTLs(t *testing.T, export string) (lines []string) {
+	t.Helper()
+	for line := range strings.Lines(export) {
 		var key map[string]any
 		must(t, json.Unmarshal([]byte(line), &key))
 		delete(key, "ttl")

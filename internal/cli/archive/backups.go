@@ -134,7 +134,7 @@ func (b *backups) wait() {
 
 // take takes a backup and deletes what is needless then. first tells that the one before has not failed.
 func (b *backups) take(ctx context.Context, node client.Login, cuts chan<- string, first bool) outcome {
-	o := backup.TakeOptions{To: b.To, Version: b.Version, Queue: true, Progress: b.Progress}
+	o := backup.TakeOptions{To: b.To, Version: b.Version, Progress: b.Progress}
 	o.AtCut = func(cursor string) {
 		select {
 		case cuts <- cursor:

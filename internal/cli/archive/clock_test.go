@@ -25,7 +25,7 @@ func (c *fakeCluster) setClocks(skew time.Duration) {
 }
 
 func (c *fakeCluster) backUp() *backup.Backup {
-	b, err := backup.Take(c.t.Context(), client.Login{Addr: "fake", Through: c.connect}, c.dest, backup.TakeOptions{Queue: true, Progress: quiet})
+	b, err := backup.Take(c.t.Context(), client.Login{Addr: "fake", Through: c.connect}, c.dest, backup.TakeOptions{Progress: quiet})
 	must(c.t, err)
 	time.Sleep(time.Millisecond) // the next one has another name
 	return b

@@ -25,8 +25,6 @@ type TakeOptions struct {
 	Match *pattern.Set
 	// To encrypts the backup unless it is empty.
 	To Recipients
-	// Queue makes the backup wait while another one is running. Otherwise it fails.
-	Queue bool
 	// Since is zero, or makes Take return ErrDone instead of a backup if the destination has one of all keys from this time or later.
 	Since time.Time
 	// Version is that of this binary.
@@ -45,8 +43,8 @@ var ErrDone = errors.New("another node has made the backup")
 // ErrNoCursor means that some tablets keep no history, or not yet.
 var ErrNoCursor = errors.New("not all tablets keep history")
 
-// Take makes a backup of the cluster of a node. The cluster records the outcome, unless the backup has only some keys. If only that
-// fails, Take returns the backup and an error.
+// Take makes a backup of the cluster of a node, when no other one is running. The cluster records the outcome, unless the backup has only
+// some keys. If only that fails, Take returns the backup and an error.
 func Take(ctx context.Context, node client.Login, to bucket.Bucket, o TakeOptions) (b *Backup, err error) {
 	c, err := target.Connect(ctx, node)
 	if err != nil {
@@ -57,7 +55,10 @@ func Take(ctx context.Context, node client.Login, to bucket.Bucket, o TakeOption
 	for cuts := 1; ; cuts++ {
 		t := &taking{TakeOptions: o, cluster: c, scripts: map[[sha256.Size]byte]bool{}}
 		b, err = t.run(ctx, to)
-		for o.Queue && target.WaitBehind(ctx, err) {
+		for waited := false; target.WaitBehind(ctx, err); waited = true {
+			if !waited {
+				fmt.Fprintln(o.Log, "quord:", target.Waiting)
+			}
 			b, err = t.run(ctx, to)
 		}
 		if !errors.Is(err, target.ErrCutLost) || cuts == maxCuts {

@@ -116,7 +116,7 @@ func (l *lostExpiries) Error() string {
 
 // visit passes the keys and libraries that can be copied to v, and the others to p. It returns the indexes that can be copied.
 func (s *Source) visit(ctx context.Context, p *Progress, v redisfile.Visitor) (*catalog.Catalog, error) {
-	err := s.each(ctx, p, func(k *keycopy.Key) error {
+	err := s.eachAtOnce(ctx, p, func(k *keycopy.Key) error {
 		if k.Refused != nil {
 			return p.refuse(ctx, k.Database, k.Name, k.Refused)
 		}

@@ -265,7 +265,8 @@ func TestIndexesOfAnExport(t *testing.T) {
 		}
 		must(t, export(t.Context(), &Source{Deployment: from.connect(t).Deployment, Database: c.database}, out, p))
 		got := fmt.Sprint(strings.Count(file.String(), "\n"), p.OmittedIndexes(), p.Missing())
-		if !strings.HasPrefix(got, c.wants) || !strings.Contains(log.String(), c.logged) || c.logged == "" && log.Len() > 0 {
+		_, later, warned := strings.Cut(log.String(), "fake is no node of Quord\n") // so the export is not of one moment
+		if !strings.HasPrefix(got, c.wants) || !warned || !strings.Contains(later, c.logged) || c.logged == "" && later != "" {
 			t.Errorf("%+v: got %s, and the log has:\n%s", c, got, &log)
 		}
 	}

@@ -47,6 +47,9 @@ func (q *Quord) Cut(ctx context.Context) (*Cut, error) {
 	return c, nil
 }
 
+// Waiting tells the user of a wait in WaitBehind.
+const Waiting = "waiting for a running backup or export"
+
 // WaitBehind pauses if an error of Cut says that another cut is in use. It reports whether the caller should try again.
 func WaitBehind(ctx context.Context, err error) bool {
 	var refusal client.ReplyError

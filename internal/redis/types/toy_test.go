@@ -19,10 +19,10 @@ func TestAToyType(t *testing.T) {
 	checkTypes(t, map[*eval.Type]sample{&phrase: {"PHRASE.ADD $key $element", "PHRASE.GET $key"}})
 }
 
-// phrase is a type of words, which the record holds with a space after each. It borrows its three numbers from lists, because
+// phrase is a type of words, which the record holds with a space after each. It borrows its three numbers from other types, because
 // the decoders refuse numbers that no format has.
 var phrase = eval.Type{
-	Name: "phrase", Kind: record.List, Payload: rdb.List, Part: parts.List,
+	Name: "phrase", Kind: record.List, Payload: rdb.List, Part: parts.TopK,
 	Sections: []eval.Section{{Group: "module", Specs: []eval.Spec{
 		{Name: "phrase.add", Arity: 3, Flags: eval.Write | eval.DenyOOM, First: 1, Last: 1, Step: 1, Scope: eval.OneRecord, Eval: evalPhraseAdd},
 		{Name: "phrase.get", Arity: 2, Flags: eval.ReadOnly, First: 1, Last: 1, Step: 1, Scope: eval.OneRecord, Eval: evalPhraseGet},
