@@ -84,6 +84,7 @@ func inspect(ctx context.Context, s *Server) (m Master, replica bool, err error)
 		}
 	}
 	server, replication, persistence := sections[0], sections[1], sections[2]
+	s.lineage.note(replication)
 	replica = replication["role"] == "slave"
 	if replica && replication["master_link_status"] != "up" {
 		master := net.JoinHostPort(replication["master_host"], replication["master_port"])

@@ -16,6 +16,7 @@ type Server struct {
 	client.Login
 	clients map[int]*client.Client
 	waits   io.Writer // see Deployment.Waits
+	lineage lineage
 }
 
 // In returns the function that sends commands to a database of this server.
