@@ -26,8 +26,8 @@ func (a *app) export() *cobra.Command {
 		Short: "Write keys to a file as JSON Lines or RDB; - is standard output",
 		Long: "Write all keys with their values to a file, one JSON object per line; - is standard output. `quord import` reads them.\n" +
 			"The libraries of functions and the definitions of indexes follow the keys, except with --match. An RDB file gets no indexes.\n" +
-			"Clients may go on writing: each value is one that the key had meanwhile, but large collections are read in parts.\n" +
-			"With --addr of a Redis server, a Redis Cluster or a Sentinel, its keys are written.",
+			"The keys are those of one moment, although clients go on writing. For that, the user needs the rights of a backup.\n" +
+			"With --addr of a Redis server, a Redis Cluster or a Sentinel, its keys are written, but one after the other.",
 		Example: "  quord export keys.jsonl\n  quord export - --db 3 --match 'user:*'\n  quord export dump.rdb --format rdb",
 		Args:    args(cobra.ExactArgs(1)),
 	}
@@ -153,13 +153,13 @@ func (a *app) copied(t *target, what string, p *migrate.Progress, dryRun bool) e
 func (a *app) importKeys() *cobra.Command {
 	var from string
 	var skip int
-	var dryRun, follow, noFunctions, noIndexes bool
+	var dryRun, follow, replace, noFunctions, noIndexes bool
 	cmd := &cobra.Command{
 		Use:   "import FILE",
 		Short: "Store keys from a file of `quord export` or of Redis, or from a running Redis server",
 		Long: "Store the keys, functions and indexes from a file of JSON Lines, as `quord export` writes it; - is standard input. Keys that\n" +
-			"exist already are replaced, and other keys stay. Keys that have expired since the export are left out. The objects\n" +
-			"may also stand in one JSON array.\n\n" +
+			"have expired since the export are left out. The objects may also stand in one JSON array.\n\n" +
+			"If the chosen databases have keys, the import needs --replace. But the same command continues an interrupted first copy.\n\n" +
 			"FILE may also be an RDB file, an append-only file or its directory, of Redis or Valkey. Nothing is stored if it is\n" +
 			"damaged. Any file may be compressed with gzip.\n\n" +
 			"With --from, copy those of a running Redis server instead. A node of a Redis Cluster stands for all its masters, and a\n" +
@@ -188,6 +188,7 @@ func (a *app) importKeys() *cobra.Command {
 	cmd.Flags().StringVar(&from, "from", "", "copy the keys of this server, a `URL` such as redis://user:password@host:port/database")
 	cmd.Flags().IntVar(&skip, "skip", 0, "skip this `number` of lines, to continue an import that has failed")
 	cmd.Flags().BoolVar(&follow, "follow", false, "with --from: go on copying what changes there, until Ctrl-C or SIGTERM")
+	cmd.Flags().BoolVar(&replace, "replace", false, "allow databases with keys: the keys of the source overwrite them, and other keys stay")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "change nothing; only compare and count the keys")
 	noFunctionsFlag(cmd, &noFunctions)
 	noIndexesFlag(cmd, &noIndexes)
@@ -208,6 +209,8 @@ func (a *app) importKeys() *cobra.Command {
 		login := t.login(2)
 		if follow {
 			login = destination.Following(login)
+		} else if dryRun {
+			login = destination.Looking(login)
 		}
 		to := migrate.NewTarget(login, t.database)
 		to.DryRun = dryRun
@@ -215,19 +218,22 @@ func (a *app) importKeys() *cobra.Command {
 		if to.Database == 0 && !cmd.Flags().Changed("db") { // many URLs end in /0 without meaning to choose
 			to.Database = migrate.AllDatabases
 		}
-		if err := a.confirmFound(cmd.Context(), importStep, dryRun, func() string { return presentKeys(cmd.Context(), t, to.Database) }); err != nil {
-			return err
-		}
-		if from == "" {
-			err = migrate.Import(cmd.Context(), migrate.File{Path: args[0], Stdin: a.in, Skip: skip, NoFunctions: noFunctions, NoIndexes: noIndexes}, to, p)
-		} else {
-			var source *migrate.Source
-			if source, err = sourceAt(from, to.Database); err != nil {
+		file := migrate.File{Path: strings.Join(args, ""), Stdin: a.in, Skip: skip, NoFunctions: noFunctions, NoIndexes: noIndexes}
+		origin, run := file.Origin(), func() error { return migrate.Import(cmd.Context(), file, to, p) }
+		if from != "" {
+			source, err := sourceAt(from, to.Database)
+			if err != nil {
 				return err
 			}
 			defer source.Close()
 			source.Waits, source.NoFunctions, source.NoIndexes = status, noFunctions, noIndexes
-			err = importServer(cmd.Context(), source, to, follow, p)
+			origin = migrate.Origin{Name: source.Name(), Database: source.Database}
+			run = func() error { return importServer(cmd.Context(), source, to, follow, p) }
+		} else if _, err := os.Stat(file.Path); err != nil && file.Path != "-" {
+			return err
+		}
+		if err = a.allowImport(cmd.Context(), t, to, origin, replace); err == nil {
+			err = run()
 		}
 		status.show("")
 		if follow && client.Code(err) == client.ReadOnly {
@@ -239,6 +245,19 @@ func (a *app) importKeys() *cobra.Command {
 		return a.copied(t, "imported", p, dryRun)
 	}
 	return cmd
+}
+
+// allowImport returns nil if an import may change the keys of its target. A dry run only prints the objections, and needs no node.
+func (a *app) allowImport(ctx context.Context, t *target, to *migrate.Target, from migrate.Origin, replace bool) error {
+	switch err := to.Claim(ctx, from, replace); {
+	case err != nil && !to.DryRun:
+		return err
+	case errors.Is(err, migrate.ErrHasKeys):
+		fmt.Fprintf(a.err, "quord: %v\n", err)
+	case replace:
+		return a.confirmFound(ctx, importStep, to.DryRun, func() string { return presentKeys(ctx, t, to.Database) })
+	}
+	return nil
 }
 
 // sourceAt returns the source at a URL. database is the one to copy if the URL names none.

@@ -29,7 +29,7 @@ var (
 	exposeStep  = newStep("keyspace delete", "if it has a limit, within a keyspace that evicts", "its keys may be evicted")
 	ledgerStep  = newStep("ledger add", "always", "the prefix refuses all ordinary writes for ever, and its keys can never be deleted")
 	deleteStep  = newStep("del", "`--match`, if keys match", "only a backup brings deleted keys back")
-	importStep  = newStep("import", "if the cluster has keys", "keys with the same names are overwritten, also those that programs have written since an earlier import")
+	importStep  = newStep("import", "`--replace`, if the cluster has keys", "keys with the same names are overwritten, also those that programs have written since an earlier import")
 	restoreStep = newStep("restore", "`--replace`, if the cluster has keys", "keys with the same names are overwritten, also newer ones")
 	surplusStep = newStep("restore", "`--delete-surplus`, if the cluster has keys", "keys with the same names are overwritten, and those that the source lacks are deleted")
 	discardStep = newStep("standby follow", "`--discard-writes`, if the cluster has keys", "the cluster gets the keys of the source, and loses all writes that the source lacks")

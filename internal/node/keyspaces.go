@@ -206,6 +206,6 @@ func inTheWay(change operator.KeyspaceChange, keys int64) error {
 	if change.Ledger != nil {
 		return fmt.Errorf("a ledger needs an empty prefix, and %s has keys (%d, in all databases). Nothing has changed", change.Keyspace, keys)
 	}
-	return fmt.Errorf("%s need another slot. Nothing has changed. Save them with `quord export`, delete them, change the keyspace, and load them with `quord import`. "+
+	return fmt.Errorf("%s need another slot. Nothing has changed. Save them with `quord export`, delete them, change the keyspace, and load them with `quord import --replace`. "+
 		"After `quord set format %d`, keys move by themselves", is, format.MovedKeys.Since)
 }

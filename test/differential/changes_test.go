@@ -47,7 +47,7 @@ func TestARepeatedImportWritesDifferences(t *testing.T) {
 	}
 	run := func() (keys int) {
 		t.Helper()
-		out, errs, code, err := cluster.Run(ctx, "import", "--from", "redis://"+from.conn.RemoteAddr().String(), "--addr", to.conn.RemoteAddr().String(), "--json")
+		out, errs, code, err := cluster.Run(ctx, "import", "--replace", "--from", "redis://"+from.conn.RemoteAddr().String(), "--addr", to.conn.RemoteAddr().String(), "--json")
 		var result struct{ Keys int }
 		if err != nil || code != 0 || json.Unmarshal(out, &result) != nil {
 			t.Fatalf("import: %v, exit code %d: %s%s", err, code, out, errs)
@@ -93,7 +93,7 @@ func TestARepeatedImportWritesDifferences(t *testing.T) {
 
 	// A Redis that has lost all its data must not empty the cluster.
 	do(t, from, "FLUSHALL")
-	if _, errs, code, err := cluster.Run(ctx, "import", "--from", "redis://"+from.conn.RemoteAddr().String(), "--addr", to.conn.RemoteAddr().String()); err != nil || code != 1 {
+	if _, errs, code, err := cluster.Run(ctx, "import", "--replace", "--from", "redis://"+from.conn.RemoteAddr().String(), "--addr", to.conn.RemoteAddr().String()); err != nil || code != 1 {
 		t.Errorf("import from an empty server: %v, exit code %d: %s", err, code, errs)
 	}
 	do(t, to, "SELECT", "3")

@@ -82,7 +82,7 @@ func TestKeysMoveFromRedisAndBack(t *testing.T) {
 	do(t, from, "HSET", "long hash", "100", "other")
 	do(t, from, "DEL", "long set")
 	for _, want := range []struct{ Keys, Deleted int }{{2, 1}, {0, 0}} {
-		out, errs, code, err := c.Quord(ctx, c.Nodes[1], "import", "--from", "redis://"+from.conn.RemoteAddr().String(), "--json")
+		out, errs, code, err := c.Quord(ctx, c.Nodes[1], "import", "--replace", "--from", "redis://"+from.conn.RemoteAddr().String(), "--json")
 		got := want
 		if err != nil || code != 0 || json.Unmarshal(out, &got) != nil || got != want {
 			t.Errorf("a repeated import: %v, exit code %d: %s%s, want %+v", err, code, out, errs, want)
@@ -122,7 +122,7 @@ func refusedKeys(ctx context.Context, t *testing.T, n *cluster.Node, from *Redis
 	own, long := dialNode(t, n.Addr), strings.Repeat("n", 70_000)
 	run := func(wantCode, wantRefused int) string {
 		t.Helper()
-		out, errs, code, err := cluster.Run(ctx, "import", "--from", "redis://"+from.conn.RemoteAddr().String(), "--addr", n.Addr, "--json")
+		out, errs, code, err := cluster.Run(ctx, "import", "--replace", "--from", "redis://"+from.conn.RemoteAddr().String(), "--addr", n.Addr, "--json")
 		var got struct{ Refused int }
 		if err != nil || code != wantCode || json.Unmarshal(out, &got) != nil || got.Refused != wantRefused {
 			t.Errorf("import with %d refused keys: %v, exit code %d: %s%s", wantRefused, err, code, out, errs)

@@ -114,7 +114,7 @@ func TestImportOfDocuments(t *testing.T) {
 	must(t, from, "EXPIRE cbor 5000")
 	must(t, from, "RPUSH list a")
 
-	to, args := dialNode(t, c.Nodes[0].Addr), []string{"import", "--from", withModule(t, from, rdb.JSONType), "--addr", c.Nodes[0].Addr}
+	to, args := dialNode(t, c.Nodes[0].Addr), []string{"import", "--replace", "--from", withModule(t, from, rdb.JSONType), "--addr", c.Nodes[0].Addr}
 	wantDocument := func(key, want string) {
 		t.Helper()
 		if got := must(t, to, "JSON.GET %s .", key); got != string(resp.AppendBulk(nil, []byte(want))) {

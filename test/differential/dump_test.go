@@ -175,7 +175,7 @@ func TestAppendOnlyFiles(t *testing.T) {
 			must(t, to, "%s", command)
 		}
 		dir, at := from.file("appendonlydir"), "--addr="+addrOf(to)
-		verb(t, 0, "1 library", "import", dir, at)
+		verb(t, 0, "1 library", "import", dir, at, "--replace")
 		wantKeys(t, to, "own", 1)
 		for _, r := range []*Redis{from.Redis, to} { // an outdated count in a HyperLogLog may have any value
 			for _, database := range []int{0, 3} {
@@ -190,10 +190,10 @@ func TestAppendOnlyFiles(t *testing.T) {
 			t.Fatalf("no increment: %v", err)
 		}
 		last := increments[len(increments)-1]
-		verb(t, 1, "want its directory", "import", last, at)
+		verb(t, 1, "want its directory", "import", last, at, "--replace")
 		if err := os.Truncate(last, int64(len(readFile(t, last))-3)); err != nil {
 			t.Fatal(err)
 		}
-		verb(t, 1, "cut off", "import", dir, at)
+		verb(t, 1, "cut off", "import", dir, at, "--replace")
 	})
 }

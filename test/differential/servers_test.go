@@ -168,7 +168,7 @@ func startVerb(t *testing.T, text string, args ...string) *running {
 
 func startFollowing(t *testing.T, from, to string) *running {
 	t.Helper()
-	return startVerb(t, "the changes are followed", "import", "--from", "redis://"+from, "--addr", to, "--follow")
+	return startVerb(t, "the changes are followed", "import", "--from", "redis://"+from, "--addr", to, "--follow", "--replace")
 }
 
 // wait waits for the end, and checks the exit code and that the output contains a text.

@@ -67,7 +67,7 @@ func TestImportFromARedisCluster(t *testing.T) {
 		verb(t, 0, "would have imported 0 keys", "import", "--from", c.masters[1].addr, "--addr", addrOf(to), "--dry-run")
 
 		c.masters[2].kill()
-		verb(t, 1, "cannot reach "+c.masters[2].addr, "import", "--from", c.masters[1].addr, "--addr", addrOf(to))
+		verb(t, 1, "cannot reach "+c.masters[2].addr, "import", "--replace", "--from", c.masters[1].addr, "--addr", addrOf(to))
 	})
 }
 
@@ -118,7 +118,7 @@ func TestImportFromASentinel(t *testing.T) {
 		fill(t, other.Redis, 7)
 		must(t, other.Redis, "CONFIG SET requirepass secret")
 		must(t, sentinel.Redis, "SENTINEL MONITOR other 127.0.0.1 %s 1", other.port)
-		verb(t, 1, "the masters main, other: name one", "import", "--from", "redis://"+sentinel.addr, "--addr", addrOf(to))
+		verb(t, 1, "the masters main, other: name one", "import", "--replace", "--from", "redis://"+sentinel.addr, "--addr", addrOf(to))
 		verb(t, 0, "imported 7 keys", "import", "--from", "redis://:secret@"+sentinel.addr+"/3?master_name=other", "--addr", addrOf(to))
 	})
 }
@@ -154,7 +154,7 @@ func TestImportFromAReplica(t *testing.T) {
 	master.kill()
 	untilReply(t, replica.Redis, "INFO replication", "master_link_status:down")
 	reason := "link to its master " + master.addr + " is down"
-	verb(t, 1, reason, "import", "--from", "redis://"+replica.addr, "--addr", addrOf(to))
+	verb(t, 1, reason, "import", "--replace", "--from", "redis://"+replica.addr, "--addr", addrOf(to))
 	verb(t, 1, reason, "export", "-", "--addr", replica.addr)
 }
 
@@ -272,7 +272,7 @@ func TestImportOfFunctions(t *testing.T) {
 	fill(t, from, 1)
 	do(t, from, "FUNCTION", "LOAD", testLibrary)
 	do(t, to, "FUNCTION", "LOAD", strings.NewReplacer("greetings", "own", "hello", "mine").Replace(testLibrary))
-	again := []string{"import", "--from", addrOf(from), "--addr", addrOf(to)}
+	again := []string{"import", "--replace", "--from", addrOf(from), "--addr", addrOf(to)}
 	verb(t, 0, "imported 1 key and 1 library of functions\n", again...)
 	verb(t, 0, "imported 0 keys; ", again...)
 	must(t, from, "FUNCTION FLUSH")

@@ -84,7 +84,7 @@ func TestImportOfFiles(t *testing.T) {
 		if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		verb(t, code, text, append([]string{"import", file, "--addr", addrOf(to)}, flags...)...)
+		verb(t, code, text, append([]string{"import", file, "--replace", "--addr", addrOf(to)}, flags...)...)
 	}
 	load(0, "imported 2 keys; 2 keys had expired", "\ufeff"+`{"key":"a","value":"1","ttl":-1}`+"\r\n \t \r\n\r\n"+
 		`{"key":"lock","value":"1","ttl":30,"expires_at_ms":1700000000000}`+"\n"+

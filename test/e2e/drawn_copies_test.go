@@ -158,7 +158,7 @@ func (c *drawnCopy) prepare(ctx context.Context) {
 	}
 	c.addIf(c.follows, "--follow")
 	c.addIf(c.replays && !c.follows, "--at=latest")
-	c.addIf(c.restores && c.used, "--replace")
+	c.addIf(c.used, "--replace")
 	c.addIf(c.restores && c.users, "--users")
 	c.addIf(c.restores && c.follows && c.only == "", "--keyspaces")
 }
@@ -172,7 +172,7 @@ func (c *drawnCopy) addIf(wanted bool, flag string) {
 // copy repeats the command until it succeeds, and returns its last output. Each failure needs a cause, and each cause counts once.
 func (c *drawnCopy) copy(ctx context.Context) string {
 	interruption, tight, expiring := c.interruption, c.targetLimit.tight, c.follows
-	for {
+	for failed := false; ; failed = true {
 		said, ok := c.attempt(ctx, interruption)
 		if c.abandoned && !ok && c.args[1] == "follow" && c.hasFollowed(ctx) {
 			c.args = []string{"standby", "promote", c.place}
@@ -197,19 +197,32 @@ func (c *drawnCopy) copy(ctx context.Context) string {
 			expiring = false
 		case c.follows && !c.promotes && !slices.Contains(c.args, "--replace") && strings.Contains(said, "--replace") && c.final != nil:
 			c.args = append(c.args, "--replace") // programs may use a standby that was complete once
+		case failed && !c.restores && !slices.Contains(c.args, "--replace") && strings.Contains(said, "needs --replace"):
+			c.args = append(c.args, "--replace") // the first copy has ended, or the target has evicted its mark
 		default:
 			c.t.Fatal("the command has failed without a cause")
 		}
 	}
 }
 
+// watcher returns a client of the target that gets no LOADING, because it has the mark of a copy.
+func (c *drawnCopy) watcher() *redis.Client {
+	const patience = 20 * time.Second
+	return redis.NewClient(&redis.Options{Addr: c.target.Options().Addr, ReadTimeout: patience, OnConnect: func(ctx context.Context, conn *redis.Conn) error {
+		_ = conn.Do(ctx, "QUORD.FOLLOW") // a standby answers with an error, and never with LOADING
+		return nil
+	}})
+}
+
 // attempt runs the command once. The interruption comes as soon as the target has a new key.
 func (c *drawnCopy) attempt(ctx context.Context, interruption string) (said string, ok bool) {
 	v := startCopying(ctx, c.t, append(slices.Clone(c.args), "--addr", c.to.Nodes[0].Addr))
 	var written []string
+	watcher := c.watcher()
+	defer watcher.Close()
 	hasBlobs := len(c.source.Keys(ctx, "cache:blob:*").Val()) > 0                  // a large generated value may have evicted them all
 	for interruption != "none" && hasBlobs && len(written) == 0 && !v.hasEnded() { // each request waits for the busy node
-		written = c.target.Keys(ctx, "cache:blob:*").Val()
+		written = watcher.Keys(ctx, "cache:blob:*").Val()
 	}
 	switch n := c.to.Nodes[0]; interruption {
 	case "kill":
@@ -281,12 +294,14 @@ func (c *drawnCopy) backups(ctx context.Context) admin.Backups {
 
 // checkUnfinished checks the target after a failure. It had some keys before that.
 func (c *drawnCopy) checkUnfinished(ctx context.Context, written []string) {
-	n, err := c.target.Exists(ctx, written...).Result()
+	watcher := c.watcher()
+	defer watcher.Close()
+	n, err := watcher.Exists(ctx, written...).Result()
 	must(c.t, err)
 	if int(n) != len(written) && !c.targetLimit.evicts() && !c.sourceLimit.evicts() {
 		c.t.Errorf("%d of %d written keys have stayed", n, len(written))
 	}
-	if !c.restores || len(c.target.Keys(ctx, "cache:blob:*").Val()) >= len(c.source.Keys(ctx, "cache:blob:*").Val()) {
+	if !c.restores || len(watcher.Keys(ctx, "cache:blob:*").Val()) >= len(c.source.Keys(ctx, "cache:blob:*").Val()) {
 		return
 	}
 	_, err = c.to.WaitStatus(within(c.t, time.Minute, "a status that tells of the unfinished copy"), c.to.Nodes[0], func(s admin.Status) bool {

@@ -110,8 +110,8 @@ func TestAKeyInUseIsReplacedWhole(t *testing.T) {
 	before := mark(ctx, t, s.db, s.dest, "mark")
 	for _, verb := range [][]string{
 		{"restore", s.dest, "--at", before.Position, "--match", "used:*", "--db", "0", "--replace"},
-		{"import", files + "/keys.jsonl"},
-		{"import", files + "/dump.rdb"},
+		{"import", files + "/keys.jsonl", "--replace"},
+		{"import", files + "/dump.rdb", "--replace"},
 	} {
 		s.do(ctx, t, remove)
 		stop := useKeys(ctx, t, s.db, fmt.Sprint(verb[:2]))
@@ -149,14 +149,14 @@ func TestAKeyStaysIfItsCopyFails(t *testing.T) {
 		want.compare(ctx, t, fmt.Sprint("the cluster after ", args), s.db)
 	}
 	fails("NOPERM", "restore", s.dest, "--match", "used:*", "--replace", "--user", "limited", "--password", "secret")
-	fails("NOPERM", "import", file, "--user", "limited", "--password", "secret")
+	fails("NOPERM", "import", file, "--replace", "--user", "limited", "--password", "secret")
 	lines, err := os.ReadFile(file)
 	must(t, err)
 	must(t, os.WriteFile(file, lines[:len(lines)-100], 0o600))
-	fails("line 2", "import", file)
+	fails(fmt.Sprint("line ", bytes.Count(lines, []byte("\n"))), "import", file, "--replace")
 	first, _, _ := bytes.Cut(lines, []byte("\n"))
 	must(t, os.WriteFile(file, fmt.Appendf(first, "\n"+`{"key":"used:list","type":"list","more":true,"value":[%q]}`, strings.Repeat("x", 32<<20+1)), 0o600))
-	fails("1 key cannot be copied", "import", file)
+	fails("1 key cannot be copied", "import", file, "--replace")
 }
 
 // A large key that has expired since its backup deletes the present one, as a small key does. A hash expires with its last field.

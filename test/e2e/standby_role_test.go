@@ -391,9 +391,9 @@ func TestAnImportCannotFollowAfterAPromotion(t *testing.T) {
 	source.do(ctx, t, "SET a 2")
 	must(t, stalled.Process.Signal(syscall.SIGCONT))
 	stalled.await(ctx, "no longer a standby", 1)
-	expect(ctx, t, spare.Node, 1, "An import without it still works", "import", "--from", source.Addr, "--follow")
+	expect(ctx, t, spare.Node, 1, "An import without it still works", "import", "--from", source.Addr, "--follow", "--replace")
 	spare.wantAt(ctx, t, "a", "new")
-	expect(ctx, t, spare.Node, 0, "imported 1 key", "import", "--from", source.Addr)
+	expect(ctx, t, spare.Node, 0, "imported 1 key", "import", "--replace", "--from", source.Addr)
 }
 
 // An import or a restore without --follow stalls while its cluster becomes a standby and is promoted. It changes nothing afterwards, also in
@@ -428,7 +428,11 @@ func TestAStalledCopyEndsAtAPromotion(t *testing.T) {
 		stall("\nSET\r", "import", file, "--user", "plain", "--password", "secret")
 
 		if discard == "--discard-writes" { // the cluster was never a standby
-			spare.forgetCopies(ctx, t, source, "15")
+			expect(ctx, t, spare.Node, 0, "has left the set", "standby", "follow", source.dest, discard, "--dry-run")
+			marked := client(t, spare.Node).Conn() // other clients get LOADING from the stalled restore
+			for _, command := range [][]any{{"QUORD.FOLLOW"}, {"SELECT", 15}, {"FLUSHDB"}} {
+				must(t, marked.Do(ctx, command...).Err())
+			}
 		}
 		f := spare.startFollower(ctx, t, source, discard)
 		f.await(ctx, "gives up the unfinished restore", 1)
@@ -445,7 +449,7 @@ func TestAStalledCopyEndsAtAPromotion(t *testing.T) {
 		expect(ctx, t, spare.Node, 1, "not empty", "restore", source.dest)
 		spare.wantAt(ctx, t, "a", "new")
 	}
-	expect(ctx, t, spare.Node, 0, "imported 1 key", "import", "--from", source.Addr, "--user", "plain", "--password", "secret")
+	expect(ctx, t, spare.Node, 0, "imported 1 key", "import", "--replace", "--from", source.Addr, "--user", "plain", "--password", "secret")
 }
 
 // A promoted cluster refuses the copies of earlier releases. It must not take a copy of the present one for such a copy.
@@ -474,20 +478,20 @@ func TestEachCopyWorksAfterAPromotion(t *testing.T) {
 			spare.wantAt(ctx, t, "a", "1")
 		}
 	}
-	copies([]string{"import", file}, usual, sentinel, plain, shop)
+	copies([]string{"import", file, "--replace"}, usual, sentinel, plain, shop)
 	spare.do(ctx, t, "FLUSHALL")
 	expect(ctx, t, n, 0, "", "restore", source.dest, "--at", "latest")
 	spare.wantAt(ctx, t, "a", "1")
 	folders, err := filepath.Glob(filepath.Join(source.dest, "*Z-*"))
 	must(t, err)
 	copies([]string{"restore", folders[0], "--replace"}, usual, plain)
-	copies([]string{"import", "--from", source.Addr}, usual, sentinel, plain, shop)
+	copies([]string{"import", "--from", source.Addr, "--replace"}, usual, sentinel, plain, shop)
 	expect(ctx, t, n, 0, "would have", "standby", "follow", source.dest, "--discard-writes", "--dry-run")
 
 	// A pipe has no job, so only its set of copied keys shows that it is marked.
 	binary, err := cluster.Binary()
 	must(t, err)
-	pipe := exec.CommandContext(ctx, binary, slices.Concat([]string{"import", "-"}, sentinel)...)
+	pipe := exec.CommandContext(ctx, binary, slices.Concat([]string{"import", "-", "--replace"}, sentinel)...)
 	var lines strings.Builder
 	for i := range 3000 { // a set of several parts is compared by its members
 		fmt.Fprintf(&lines, `,"0:%01000d"`, i)
@@ -499,7 +503,7 @@ func TestEachCopyWorksAfterAPromotion(t *testing.T) {
 	expect(ctx, t, other.Node, 0, "imported", "import", "--from", n.Addr)
 	other.do(ctx, t, "SADD quord:imported:large surplus")
 	spare.do(ctx, t, "CONFIG RESETSTAT")
-	expect(ctx, t, other.Node, 0, "imported 1 key", "import", "--from", n.Addr)
+	expect(ctx, t, other.Node, 0, "imported 1 key", "import", "--from", n.Addr, "--replace")
 	if calls := spare.db.Info(ctx, "commandstats").Val(); !strings.Contains(calls, "cmdstat_smismember") {
 		t.Errorf("the import has not asked its source for members:\n%s", calls)
 	}

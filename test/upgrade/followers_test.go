@@ -187,10 +187,10 @@ func testCopiesEndAtAPromotion(t *testing.T, commit string, hasRestore, hasAttem
 	} else { // its commands are those of an ordinary client
 		wantImported(0, "imported", old, slices.Concat([]string{"import", file}, usual)...)
 	}
-	wantImported(0, "imported", present, slices.Concat([]string{"import", file}, usual)...)
+	wantImported(0, "imported", present, slices.Concat([]string{"import", file, "--replace"}, usual)...)
 	wantImported(3, "new", present, slices.Concat(from(source.Addr, 3), plain, []string{"--dry-run"})...)
-	wantImported(3, "2", present, slices.Concat(from(source.Addr, 3), plain)...)
-	wantImported(1, "2", present, slices.Concat(from(source.Addr, 1), usual)...)
+	wantImported(3, "2", present, slices.Concat(from(source.Addr, 3), plain, []string{"--replace"})...)
+	wantImported(1, "2", present, slices.Concat(from(source.Addr, 1), usual, []string{"--replace"})...)
 	must(t, connect(t, spare, 1).Set(t.Context(), "a", "new", 0).Err())
 	wantRefused("starts after a deliberate import", 1, startProgram(t, old, commands[1]...))
 }

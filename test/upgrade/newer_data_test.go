@@ -47,9 +47,9 @@ func TestNewerDataDoesNoHarmInFormat5(t *testing.T) {
 
 	file := filepath.Join(t.TempDir(), "appendonly.aof")
 	must(t, os.WriteFile(file, resp.AppendCommand(nil, "FT.CREATE", "i", "FILTER", "@a>1", "SCHEMA", "a", "NUMERIC"), 0o600))
-	run(0, "import", file)
-	quord(t, newer, newer.Nodes[0], "import", file)
+	run(0, "import", file, "--replace")
+	quord(t, newer, newer.Nodes[0], "import", file, "--replace")
 	exported := filepath.Join(t.TempDir(), "export")
 	quord(t, newer, newer.Nodes[0], "export", exported)
-	run(1, "import", exported)
+	run(1, "import", exported, "--replace")
 }

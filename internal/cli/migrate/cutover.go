@@ -75,11 +75,11 @@ func (f *follower) finish(ctx context.Context) error {
 		f.p.Keys = keys
 	}
 	f.p.Same, f.p.Deleted, f.p.Libraries, f.p.Indexes = 0, f.deleted, int64(len(f.libraries)), int64(max(f.indexes, 0))
-	return f.release(ctx)
+	return f.conclude(ctx, f.feed.masters())
 }
 
 func (f *follower) stillWritten() error {
-	return fmt.Errorf("%s has changed during the last comparison: stop the programs that write there, and repeat the import", f.from.Name())
+	return fmt.Errorf("%s has changed during the last comparison: stop the programs that write there, and repeat the import with --replace", f.from.Name())
 }
 
 // compareKnown compares what the source does not announce, and returns the number of its keys. doubt is the reason why that is not

@@ -1,6 +1,7 @@
 // Package migrate moves keys, libraries of functions and the definitions of search indexes between Redis servers and files.
 //
-// Export and ExportRDB write those of a deployment to a file. Import stores those of a file in a Target.
+// Export and RDB.Export write those of a deployment to a file, as of one moment if it gives a cut. Import stores those of a file in a
+// Target. Target.Claim keeps an import from overwriting the keys of programs.
 // A Migration copies them
 // from a running deployment: Run copies the keys that differ, and begins again after a temporary error. Follow also
 // copies the keys that change afterwards, which it learns from the keyspace notifications of each master. At its end it compares

@@ -87,6 +87,14 @@ func (f *feed) covers(ctx context.Context, masters []deployment.Master) (bool, e
 	return true, nil
 }
 
+// masters returns the watched ones.
+func (f *feed) masters() (all []deployment.Master) {
+	for _, w := range f.watched {
+		all = append(all, w.Master)
+	}
+	return all
+}
+
 // attach watches these masters from now on, unless the feed covers them already.
 func (f *feed) attach(ctx context.Context, masters []deployment.Master) error {
 	if covered, err := f.covers(ctx, masters); covered || err != nil {

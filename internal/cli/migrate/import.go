@@ -29,6 +29,22 @@ type File struct {
 // Import stores the keys, libraries and indexes of a file. It leaves out keys that have expired since they were written.
 func Import(ctx context.Context, from File, to *Target, p *Progress) error {
 	defer to.watchEvictions(ctx)(ctx, p)
+	if err := importFile(ctx, from, to, p); err != nil {
+		return err
+	}
+	return to.endFirstCopy(ctx)
+}
+
+// Origin returns the source for Target.Claim. It leaves out the file's size, because the user may mend a wrong line before continuing.
+func (f File) Origin() Origin {
+	path, err := filepath.Abs(f.Path)
+	if err != nil || f.Path == "-" {
+		path = f.Path
+	}
+	return Origin{path, AllDatabases}
+}
+
+func importFile(ctx context.Context, from File, to *Target, p *Progress) error {
 	in, again := from.Stdin, false // again: the file can be read another time
 	if from.Path != "-" {
 		f, err := os.Open(from.Path)

@@ -69,12 +69,7 @@ func toTarget(ctx context.Context, source string, to *Target, p *Progress) (*Mig
 	if m.writer, err = to.writer(ctx, p); err != nil {
 		return nil, err
 	}
-	last := max(n-1, 0)
-	m.copied = &keycopy.Copied{
-		Name:  copiedPrefix + source,
-		Read:  to.In(last),
-		Write: func(ctx context.Context, commands [][]any) ([]any, error) { return to.write(ctx, last, commands) },
-	}
+	m.copied = to.copiedSet(copiedPrefix+source, n)
 	m.writer.Before, m.writer.Gone = m.copied.Add, m.copied.Remove
 	m.writer.Refused = func(ctx context.Context, database int, name string, reason error) error {
 		m.unsure.add(database, name)
@@ -131,14 +126,23 @@ const (
 func (m *Migration) Run(ctx context.Context) error {
 	defer m.to.watchEvictions(ctx)(ctx, m.p)
 	return m.retry(ctx, func() error {
-		if _, err := m.look(ctx); err != nil {
+		masters, err := m.look(ctx)
+		if err != nil {
 			return err
 		}
 		if err := m.run(ctx); err != nil {
 			return err
 		}
-		return m.release(ctx)
+		return m.conclude(ctx, masters)
 	})
+}
+
+// conclude ends a copy of these masters, unless others have taken their places.
+func (m *Migration) conclude(ctx context.Context, masters []deployment.Master) error {
+	if err := m.from.Confirm(ctx, masters, func(err error) { fmt.Fprintf(m.p.log, "warning: %v\n", err) }); err != nil {
+		return err
+	}
+	return m.release(ctx)
 }
 
 // retry calls attempt, and again after a temporary error. A server that fails from the start is more likely a wrong
@@ -242,10 +246,13 @@ func (m *Migration) run(ctx context.Context) error {
 		m.p.Deleted += int64(n)
 		return err
 	})
+	if err == nil {
+		err = m.copyDefinitions(ctx)
+	}
 	if err != nil {
 		return err
 	}
-	return m.copyDefinitions(ctx)
+	return m.to.endFirstCopy(ctx)
 }
 
 // copyDefinitions copies the libraries and indexes that differ. No notification tells of them.

@@ -24,6 +24,7 @@ type Target struct {
 
 	lacking map[int]error               // by database of the target; nil if the database exists
 	sent    map[string]*catalog.Catalog // see changeIndexes
+	claim   *claim                      // nil unless a first copy is under way
 }
 
 // NewTarget returns the target behind the address of a login. It does not connect yet.
@@ -95,7 +96,7 @@ func (t *Target) watchEvictions(ctx context.Context) (report func(context.Contex
 				earlier = 0
 			}
 			if known && n > earlier {
-				p.lack(fmt.Errorf("%s has evicted %s during the import, so some may be missing: raise maxmemory, and repeat it",
+				p.lack(fmt.Errorf("%s has evicted %s during the import, so some may be missing: raise maxmemory, and repeat it with --replace",
 					addr, plural(n-earlier, "key")))
 			}
 		}
@@ -140,7 +141,20 @@ func (t *Target) write(ctx context.Context, database int, commands [][]any) ([]a
 	if t.DryRun {
 		return nil, nil
 	}
+	if err := t.beginFirstCopy(ctx); err != nil {
+		return nil, err
+	}
 	return t.Write(ctx, database, commands)
+}
+
+// copiedSet returns a set in the last of n databases. n is 0 if their number is unknown.
+func (t *Target) copiedSet(name string, n int) *keycopy.Copied {
+	last := max(n-1, 0)
+	return &keycopy.Copied{
+		Name:  name,
+		Read:  t.In(last),
+		Write: func(ctx context.Context, commands [][]any) ([]any, error) { return t.write(ctx, last, commands) },
+	}
 }
 
 // writer returns the writer of keys, which tells p of those that the target refuses.

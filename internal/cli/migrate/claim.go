@@ -1,0 +1,130 @@
+package migrate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/cli/keycopy"
+	"github.com/quorddb/quord/internal/redis/record"
+)
+
+// An import overwrites keys, and programs may have written them. So it needs the user's consent, unless the chosen part of the target is
+// empty. The import then is a first copy, which programs cannot use before its end. The target has a mark from its first write until that
+// end, so that the same import can continue after an interruption.
+
+// unfinishedSet is the key that holds those marks.
+const unfinishedSet = copiedPrefix + "unfinished"
+
+// ErrHasKeys is wrapped by the error of Claim if the import could undo the writes of programs.
+var ErrHasKeys = errors.New("an import could undo the writes of programs, so it needs --replace to overwrite keys")
+
+// Origin describes the source of an import.
+type Origin struct {
+	// Name is the same for each run of an import, also on another machine.
+	Name string
+	// Database is the only one that is copied, or AllDatabases.
+	Database int
+}
+
+// claim is the mark of an import.
+type claim struct {
+	set  *keycopy.Copied
+	mark []string
+	due  bool // the next write has to store the mark first
+}
+
+// Claim precedes an import. Unless replace is set, it returns an error if the databases that may get keys have some, and the import
+// continues no unfinished first copy. It writes nothing.
+func (t *Target) Claim(ctx context.Context, from Origin, replace bool) error {
+	if !t.DryRun {
+		if err := t.Mark(ctx); err != nil { // the refusal of a standby comes first
+			return err
+		}
+	}
+	n, err := countDatabases(ctx, t.Deployment)
+	if err != nil {
+		return err
+	}
+	c := &claim{set: t.copiedSet(unfinishedSet, n), mark: []string{fmt.Sprintf("%.500s/%d into %d", from.Name, from.Database, t.Database)}}
+	marks, err := c.set.Contains(ctx, keycopy.Marks, c.mark)
+	switch {
+	case err != nil && !isDenied(err):
+		return err
+	case len(marks) > 0:
+		t.claim = c
+		return nil
+	case replace:
+		return nil
+	}
+	if err := t.checkEmpty(ctx, t.place(from.Database), n); err != nil {
+		return err
+	}
+	t.claim, c.due = c, true
+	return nil
+}
+
+// isDenied reports whether the user lacks a right, or the server a command or a database.
+func isDenied(err error) bool { return client.Code(err) == "NOPERM" || client.Code(err) == "ERR" }
+
+// checkEmpty returns an error if a database has keys other than those of the imports themselves. chosen may be AllDatabases. n is their
+// number, or 0 if that is unknown.
+func (t *Target) checkEmpty(ctx context.Context, chosen, n int) error {
+	first, last := chosen, chosen
+	if chosen == AllDatabases {
+		first, last = 0, min(cmp.Or(n, record.Databases), maxDatabases)-1
+	}
+	for database := first; database <= last; database++ {
+		if _, err := t.Ask(ctx, database, [][]any{{"PING"}}); isDenied(err) { // SELECT has failed, so no key can be stored there
+			continue
+		}
+		err := t.Scan(ctx, database, nil, func(names []string) error {
+			for _, name := range names {
+				if !strings.HasPrefix(name, copiedPrefix) {
+					return fmt.Errorf("%s has keys in database %d: %w", t.Name(), database, ErrHasKeys)
+				}
+			}
+			return nil
+		})
+		if isDenied(err) {
+			return fmt.Errorf("%s does not tell whether it has keys (%v): %w", t.Name(), err, ErrHasKeys)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// beginFirstCopy stores the mark if that is due. A user without the right to it needs --replace after an interruption.
+func (t *Target) beginFirstCopy(ctx context.Context) error {
+	c := t.claim
+	if c == nil || !c.due {
+		return nil
+	}
+	c.due = false                                   // these are writes, too
+	err := c.set.Remove(ctx, keycopy.Marks, c.mark) // a mark that the user may not remove would stay for ever
+	if err == nil {
+		err = c.set.Add(ctx, keycopy.Marks, c.mark)
+	}
+	if isDenied(err) {
+		t.claim = nil
+		return nil
+	}
+	c.due = err != nil
+	return err
+}
+
+// endFirstCopy follows the copy of all keys, also if the target has refused some. Programs may use the target from then on.
+func (t *Target) endFirstCopy(ctx context.Context) (err error) {
+	if c := t.claim; c != nil && !c.due {
+		err = c.set.Remove(ctx, keycopy.Marks, c.mark)
+	}
+	if err == nil {
+		t.claim = nil
+	}
+	return err
+}
