@@ -90,7 +90,7 @@ func TestJSONBehindATerminal(t *testing.T) {
 		return f.onTerminal("", strings.Fields(f.vars.Replace("real-quord "+verb+" --json --addr 127.0.0.1:$PORT"))...)
 	}
 	for _, verb := range []string{
-		"put k v", "export keys.jsonl", "export keys.rdb", "import keys.jsonl --yes", "ca rotate", "ca rotate --finish", "slowlog --count 1 --count 2",
+		"put k v", "export keys.jsonl", "export keys.rdb", "import keys.jsonl --replace --yes", "ca rotate", "ca rotate --finish", "slowlog --count 1 --count 2",
 		"del --match * --dry-run", "del --match * --yes", "ledger add s --yes",
 	} {
 		if out := run(verb); !json.Valid([]byte(out)) {

@@ -58,7 +58,7 @@ func TestStepsThatCannotBeUndoneAsk(t *testing.T) {
 	f.mustType("probe readyz --wait 2m", "which QUORD_NODE names\nready")
 	f.write("keys", `{"db":0,"key":"book:1","type":"string","value":"old"}`)
 	f.write("users", "user other on >secret ~* +get")
-	f.mustType("import $DIR/keys --replace", "imported 1 key")
+	f.mustType("import $DIR/keys", "imported 1 key")
 	f.want("OK", "SET book:1 new; ACL SETUSER app on >secret")
 	for _, harmless := range []string{
 		"backup $DIR/b --keep 1", "set history off", "set history 1h", "del --match none*", "del absent", "hints drop",
