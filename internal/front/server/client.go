@@ -188,6 +188,9 @@ func (c *session) clientKill(args [][]byte, out []byte) []byte {
 				return resp.AppendOK(out)
 			}
 		}
+		if c.listsOthers() && c.srv.askForClients(killQuestion, [][]byte{[]byte("ADDR"), args[2]}) > 0 {
+			return resp.AppendOK(out)
+		}
 		return resp.AppendError(out, "ERR No such client")
 	}
 	f := clientFilter{srv: c.srv, asking: c, skipMe: true, badID: "ERR client-id should be greater than 0"}
@@ -195,10 +198,10 @@ func (c *session) clientKill(args [][]byte, out []byte) []byte {
 		return resp.AppendError(out, problem)
 	}
 	var elsewhere int64
-	if f.reachesOthers() {
+	found := f.find(c.srv.cfg.Now())
+	if f.reachesOthers(len(found)) {
 		elsewhere = c.srv.askForClients(killQuestion, args[2:])
 	}
-	found := f.find(c.srv.cfg.Now())
 	for _, o := range found {
 		c.end(o)
 	}

@@ -22,6 +22,7 @@ type clientFilter struct {
 	tests  []clientTest
 	ids    []int64 // of the filters ID
 	byUser bool    // there is a filter USER
+	byAddr bool    // there is a filter ADDR
 }
 
 // clientTest reports whether a session is selected. field returns a value of its line.
@@ -37,10 +38,11 @@ func (f *clientFilter) find(now time.Time) []*session {
 	})
 }
 
-// reachesOthers reports whether CLIENT KILL concerns other nodes. Users belong to the cluster, and an id names its node.
-func (f *clientFilter) reachesOthers() bool {
+// reachesOthers reports whether CLIENT KILL concerns other nodes. Users belong to the cluster, and an id names its node. An address may come from
+// the lines of other nodes in CLIENT LIST. found counts the clients of this node that match.
+func (f *clientFilter) reachesOthers(found int) bool {
 	if len(f.ids) == 0 {
-		return f.byUser
+		return f.byUser || f.byAddr && found == 0 && f.asking.listsOthers()
 	}
 	return len(f.ids) <= maxForeignIDs && slices.ContainsFunc(f.ids, f.srv.isForeign)
 }
@@ -92,6 +94,7 @@ func (f *clientFilter) parse(words [][]byte) (problem string) {
 			}
 		}
 		f.byUser = f.byUser || name == "user" && !negated
+		f.byAddr = f.byAddr || name == "addr" && !negated
 		f.tests = append(f.tests, func(field func(string) string) bool { return test(field) != negated })
 		words = words[1+used:]
 	}

@@ -58,10 +58,7 @@ func (s *Server) namedClients(room int64) []byte {
 	var lines []byte
 	now, node := s.cfg.Now(), " node="+s.cfg.NodeID+"\n"
 	for _, c := range s.all() {
-		c.mu.Lock()
-		named := c.name != ""
-		c.mu.Unlock()
-		if !named {
+		if c.isUnnamed() {
 			continue
 		}
 		line := s.describeForOthers(c, now) + node
@@ -73,11 +70,23 @@ func (s *Server) namedClients(room int64) []byte {
 	return resp.AppendBulk(nil, lines)
 }
 
+func (c *session) isUnnamed() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.name == ""
+}
+
+// listsOthers reports whether the session's CLIENT LIST shows the named clients of other nodes.
+func (c *session) listsOthers() bool {
+	s := c.srv
+	return s.members.Load() > 1 && !c.clusterAware && !s.params.Load().ownClients && s.backend.Format().Has(format.ClusterClients)
+}
+
 // otherClients returns the lines that CLIENT LIST adds for the other nodes, each with its end.
 func (c *session) otherClients() (lines []string) {
 	s := c.srv
 	others := s.members.Load() - 1
-	if others < 1 || c.clusterAware || s.params.Load().ownClients || !s.backend.Format().Has(format.ClusterClients) {
+	if others < 1 || !c.listsOthers() {
 		return nil
 	}
 	question := resp.AppendCommand(nil, "client", clientsQuestion, strconv.FormatInt(maxClusterLines/others, 10))
@@ -137,6 +146,8 @@ func (s *Server) answerForClients(question string, values []resp.Value) (n int64
 	var candidates []*session
 	if len(f.ids) == 0 && f.byUser {
 		candidates = s.all()
+	} else if len(f.ids) == 0 && f.byAddr {
+		candidates = slices.DeleteFunc(s.all(), (*session).isUnnamed)
 	}
 	for _, id := range f.ids {
 		candidates = append(candidates, cmp.Or(s.sessionOf(id), s.sessionOf(s.shortID(id))))

@@ -71,6 +71,16 @@ func TestAnIDReachesItsNode(t *testing.T) {
 	c.want("(integer) 0", "CLIENT", "KILL", "ID", "1", "12884901889") // the same count without a node, and at a third one
 	c.want("(integer) 1", "CLIENT", "KILL", "ID", id, id, "SKIPME", "no")
 	waitFor(t, func() bool { return len(peer.all()) == 0 })
+
+	for reply, form := range map[string][]string{`"OK"`: {"CLIENT", "KILL"}, "(integer) 1": {"CLIENT", "KILL", "ADDR"}} {
+		worker = peer.dial()
+		worker.do("PING")
+		addr := worker.conn.LocalAddr().String()
+		c.want("(integer) 0", "CLIENT", "KILL", "ADDR", addr) // CLIENT LIST does not show it
+		worker.do("CLIENT", "SETNAME", "worker")
+		c.want(reply, append(form, addr)...)
+		waitFor(t, func() bool { return len(peer.all()) == 0 })
+	}
 	c.want(`"PONG"`, "PING")
 }
 
