@@ -3,7 +3,6 @@ package server
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -82,9 +81,7 @@ func quordStatus(c *session, _ [][]byte, out []byte) []byte {
 				status.LargestSlot = nil
 			}
 		}
-		status.Transactions.BusiestPrefixes = slices.DeleteFunc(slices.Clone(status.Transactions.BusiestPrefixes), func(p admin.Prefix) bool {
-			return !strings.HasSuffix(p.Prefix, ":") && hidesPrefix(p) // it is a whole key
-		})
+		status.Transactions.BusiestPrefixes = slices.DeleteFunc(slices.Clone(status.Transactions.BusiestPrefixes), hidesPrefix)
 		if f := status.Families; f != nil {
 			f.Proposed = slices.DeleteFunc(f.Proposed, func(p admin.Prefix) bool { return hidesPrefix(p) })
 		}

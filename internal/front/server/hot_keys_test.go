@@ -144,7 +144,7 @@ func TestTheStatusNamesOnlyKeysThatTheUserMayRead(t *testing.T) {
 	node := newFakeNode(t, 4)
 	node.status = admin.Status{
 		LargestCollection: &admin.Collection{Key: "secret-list"},
-		Transactions:      admin.Transactions{BusiestPrefixes: []admin.Prefix{{Prefix: "secret-key"}, {Prefix: "jobs:"}}},
+		Transactions:      admin.Transactions{BusiestPrefixes: []admin.Prefix{{Prefix: "secret-key"}, {Prefix: "secret:"}, {Prefix: "public:jobs:"}}},
 	}
 	s := newTestServer(t, Config{}, node)
 	c := s.dial()
@@ -154,7 +154,7 @@ func TestTheStatusNamesOnlyKeysThatTheUserMayRead(t *testing.T) {
 	if got := s.as("guest").do("QUORD.STATUS"); strings.Contains(got, "secret") || !strings.Contains(got, "public:news") || !strings.Contains(got, "jobs:") {
 		t.Errorf("a user with the right to public:* sees %s", got)
 	}
-	if got := c.do("QUORD.STATUS"); strings.Count(got, "secret") != 3 || !strings.Contains(got, "public:news") {
+	if got := c.do("QUORD.STATUS"); strings.Count(got, "secret") != 4 || !strings.Contains(got, "public:news") {
 		t.Errorf("a user with all rights sees %s", got)
 	}
 }
