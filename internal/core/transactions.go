@@ -120,6 +120,8 @@ func (h transactionHost) Write(t uint32, r tablet.Request) request.Outcome {
 	return h.core.serveWrite(h.core.tablet(t), &r)
 }
 
+func (h transactionHost) Wrote(t uint32, writes int) { h.core.tablet(t).usage.countWrites(writes) }
+
 func (h transactionHost) Room(t uint32) (o request.Outcome) {
 	c := h.core
 	if c.disk.low || c.members.DiskFull() {

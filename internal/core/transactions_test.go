@@ -407,3 +407,23 @@ func TestABatchEndsAfterASlowScript(t *testing.T) {
 	}
 	w.want("the count", w.plain(n, "GET", "a"), bulk("2"))
 }
+
+// The load of a tablet has each write of its shares, although they take only two log entries.
+func TestSharesCountAsWrites(t *testing.T) {
+	w := newCluster(t, sim.Config{Seed: 13, Tablets: 4}, 3)
+	for range 80 {
+		var pipeline []request.Command
+		for i := range 100 {
+			pipeline = append(pipeline, line("SET", fmt.Sprint("k", i), "1"))
+		}
+		w.nodes[0].Coordinate(pipeline...)
+		w.run(100 * time.Millisecond)
+	}
+	var sum int64
+	for _, tablet := range w.nodes[0].Core().StatusInfo().LargestTablets {
+		sum += tablet.WritesPerSec
+	}
+	if sum < 900 || sum > 1300 {
+		t.Errorf("the tablets have %d writes a second, want 1,000 and a few steps of the commits", sum)
+	}
+}

@@ -41,12 +41,14 @@ type usage struct {
 // noteWrite counts the commands of a write. Those of an import or a restore have an attempt. Their load ends, and tells nothing of the
 // transactions of the programs that come later, so it is no reason for a split.
 func (u *usage) noteWrite(commands []request.Command) {
-	u.requests += uint64(len(commands)) // it may be the writes of as many clients
-	u.written += uint64(len(commands))
+	u.countWrites(len(commands))
 	if u.strain > 0 && slices.ContainsFunc(commands, func(c request.Command) bool { return c.Attempt != 0 }) {
 		u.strain = 0
 	}
 }
+
+// countWrites counts commands that write. They may be the requests of as many clients.
+func (u *usage) countWrites(n int) { u.requests, u.written = u.requests+uint64(n), u.written+uint64(n) }
 
 // Processors tells how busy the processors of a node are.
 type Processors struct {

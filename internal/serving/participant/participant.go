@@ -64,6 +64,8 @@ type Host interface {
 	Room(t uint32) request.Outcome
 	// Unlocked tells the node that a split or a layout that has waited can be proposed now.
 	Unlocked(t uint32)
+	// Wrote counts the writes of clients in a share whose Prepare is proposed.
+	Wrote(t uint32, writes int)
 	// Submit gives a request to the router.
 	Submit(r *request.Request)
 }

@@ -56,8 +56,19 @@ func (p *Participant) prepare(t *tabletState, f *fetch, late bool) bool {
 	})
 	if o != request.Accepted {
 		f.preparation.Ended(o, nil)
+	} else {
+		p.host.Wrote(g.Tablet(), countWrites(f.commands))
 	}
 	return f.preparation.ended
+}
+
+func countWrites(commands []txn.Shared) (n int) {
+	for i := range commands {
+		if commands[i].Command.Spec.IsWrite() {
+			n++
+		}
+	}
+	return n
 }
 
 // Ended implements tablet.Waiter.

@@ -128,8 +128,10 @@ func (p *Plan) gather() (found bool) {
 func (k *call) costly() bool { return (k.coordinated || k.waited) && k.untouched() }
 
 // staysAtTablet reports whether a command on one tablet must not join a request to the coordinator.
+// Only its leader knows the accesses of a key, for which OBJECT IDLETIME and FREQ ask.
 func (p *Plan) staysAtTablet(cmd request.Command) bool {
-	return cmd.Spec.Flags&eval.StaysAtTablet != 0 || AlwaysWritable(p.slots, &cmd)
+	asksAccesses := cmd.Spec.Flags&eval.NeedsReplica != 0 && cmd.Spec.Split == eval.None
+	return asksAccesses || cmd.Spec.Flags&eval.StaysAtTablet != 0 || AlwaysWritable(p.slots, &cmd)
 }
 
 // AlwaysWritable reports whether a command has only keys that are served without a leader. The coordinator and a second look need one.

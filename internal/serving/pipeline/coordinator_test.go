@@ -59,6 +59,7 @@ func TestRequestsWithACoordinator(t *testing.T) {
 			Rules{},
 		},
 		{"parts of a backup", "DEL @1; DEL @2; QUORD.STORE @0 1 p; DEL @3", "C: del del | 0: quord.store | C: del", Rules{}},
+		{"accesses", "SET @0 1; SET @1 1; OBJECT IDLETIME @2; SET @3 1; SET @0 1", "C: set set | 2: idletime | C: set set", Rules{Ordered: true}},
 		{"ordered reads", "GET @0; GET @1", "0: get, 1: get", Rules{Ordered: true}},
 		{"a script is awaited", "SET @0 1; FCALL f 1 @1; SET @1 1; GET @2", "0: set | 1: fcall set | 2: get", Rules{}},
 		{
