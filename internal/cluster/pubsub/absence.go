@@ -133,8 +133,11 @@ func (h *Hub) endAbsence(a *absence) {
 	h.absent = slices.DeleteFunc(h.absent, func(o *absence) bool { return o == a })
 }
 
-// expired reports whether a message has waited for keepFor. The time in which this node stood still does not count.
-func (h *Hub) expired(m *sent) bool { return h.now-max(m.at, h.tickingSince) >= keepFor }
+// expired reports whether a message has waited too long. The time in which this node stood still does not count.
+func (h *Hub) expired(m *sent) bool {
+	waited := h.now - max(m.at, h.tickingSince)
+	return waited >= keepFor || m.changes && waited >= answerWithin
+}
 
 // tickAbsent gives up old messages, and looks for detours. It returns true if members are absent.
 func (h *Hub) tickAbsent() bool {

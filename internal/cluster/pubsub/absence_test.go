@@ -66,6 +66,23 @@ func TestAPauseLosesNothing(t *testing.T) {
 	}
 }
 
+// A node that stands still reads its old connections afterwards, in any order. So they must not hold the messages for which no client has waited.
+func TestASilentNodeGetsNoFurtherMessages(t *testing.T) {
+	w := connected(t, 2)
+	w.subscribe(w.nodes[1], Topic{Channel, "a"})
+	w.settle()
+	w.publish(w.nodes[0], Message{Channel: []byte("a")})
+	for range Patience / tick {
+		w.tick()
+	}
+	w.publish(w.nodes[0], Message{Channel: []byte("a")})
+	if n := len(w.links[[2]int{0, 1}].frames); n != 1 {
+		t.Errorf("%d frames are on their way", n)
+	}
+	w.settle()
+	w.check()
+}
+
 // Subscribers must learn that they have missed messages, before they get a later one. Otherwise they must keep their connections.
 func TestLossesAreReported(t *testing.T) {
 	for name, c := range map[string]struct {

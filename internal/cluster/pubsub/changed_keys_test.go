@@ -68,7 +68,7 @@ func TestLostChangesHaveASubstitute(t *testing.T) {
 			})
 			var last ChangedKeys
 			messages := 0
-			for range (keepFor + answerWithin) / tick {
+			for range 2 * answerWithin / tick {
 				for w.transfer(0, 1) || w.transfer(1, 0) || len(w.nodes[1].arrived) > 0 {
 					arrived := w.nodes[1].arrived
 					w.nodes[1].arrived = nil

@@ -18,7 +18,7 @@ const (
 	// maxArrived is the number of bytes of another node's messages that may wait for their delivery. The other node keeps
 	// to its window, unless answers are lost.
 	maxArrived = 16 * window
-	// answerWithin is how long the confirmation of subscriptions may take. Then their frame counts as lost.
+	// answerWithin is how long the answer to subscriptions or to changed keys may take. Then their frame counts as lost.
 	answerWithin = 5 * time.Second
 )
 
@@ -31,6 +31,7 @@ type peer struct {
 	partners  []ident.NodeID // the nodes whose frames this node has relayed to it
 	since     time.Duration  // when the node connected or became a member
 	late      bool           // no client waits for it
+	silent    bool           // it has sent nothing since it became late
 
 	exchange
 	greeted  bool // the node has sent a greeting, so it knows delayed messages
@@ -106,7 +107,7 @@ func (p *interests) wants(hash uint64, patterns []string) bool {
 
 // giveUp lets no client wait for a node any longer.
 func (h *Hub) giveUp(p *peer) {
-	p.late = true
+	p.late, p.silent = true, true
 	for i, m := range p.open.all() {
 		h.answered(m.pub, 0)
 		p.open.all()[i].pub = nil
@@ -177,6 +178,7 @@ func (h *Hub) Receive(from ident.NodeID, f Frame) {
 }
 
 func (h *Hub) handle(p *peer, f Frame) {
+	p.silent = false
 	switch f := f.(type) {
 	case *relayed:
 		h.handleRelayed(p, f)

@@ -75,8 +75,11 @@ func (h *Hub) Publish(pub *Publication) (waits bool) {
 	return pub.nodes > 0
 }
 
-// hasRoom reports whether the window permits another message.
-func (p *peer) hasRoom(size int) bool { return p.open.len() == 0 || p.openBytes+size <= window }
+// hasRoom reports whether the window permits another message. The messages for a silent node stay in the queue: its connection will probably
+// end, and it can merge only those that come on the next one.
+func (p *peer) hasRoom(size int) bool {
+	return p.open.len() == 0 || !p.silent && p.openBytes+size <= window
+}
 
 func (p *peer) enqueue(m sent) {
 	p.queue.push(m)
