@@ -72,7 +72,7 @@ func (h *Hub) release(m *Arrival) {
 	h.news.Messages = append(h.news.Messages, *m)
 }
 
-// advance releases the messages whose turn has come. The caller delivers those of different nodes concurrently, so the messages of the
+// advance releases the held messages that no earlier one can precede any more. The caller delivers those of different nodes concurrently, so the messages of the
 // next node wait until the earlier ones are delivered.
 func (h *Hub) advance() {
 	g := &h.merge

@@ -58,7 +58,7 @@ func (r *Registry) Domains() placement.ZoneOf {
 // HostDomain precedes the name of a host in its failure domain. The flag --zone takes no name with a space.
 const HostDomain = "host "
 
-// host describes the members whose peer addresses have one host.
+// host describes the members on one machine.
 type host struct {
 	port   string // of the first member
 	shared bool   // another member has another port. One with the same port has only inherited the address
