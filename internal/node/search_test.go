@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/front/httpd"
 	"github.com/quorddb/quord/internal/serving/indexing"
 )
@@ -77,4 +78,39 @@ func TestOperatorsSeeAnIndex(t *testing.T) {
 	if used, told := (&backend{m.node}).Shards().Bytes, m.node.SearchBytes(); told == 0 || max(used-told, told-used) > 1<<20 {
 		t.Errorf("the shards take %d bytes, and the collector allows for %d", used, told)
 	}
+}
+
+// A search would leave out a large document, or one that is too large for the memory would end all searches.
+func TestLargeDocumentsAreIndexedOrCounted(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t)
+	m.start("--init", "--search-memory", "24MiB")
+	m.healthy(1)
+	text := strings.Repeat("the quiet harbours of northern countries ", 128<<10) + "lighthouse" // 5.4 MB
+	var distinct strings.Builder
+	for i := 0; distinct.Len() < len(text); i++ {
+		fmt.Fprintf(&distinct, "%x ", i)
+	}
+	c, searcher := m.client(), dialConsole(t, m.addr)
+	c.must("+OK", "FT.CREATE", "hashes", "SCHEMA", "t", "TEXT")
+	c.must("+OK", "FT.CREATE", "json", "ON", "JSON", "SCHEMA", "$.t", "AS", "t", "TEXT")
+	c.must(":1", "HSET", "large", "t", text)
+	c.must(":1", "HSET", "small", "t", "a lighthouse")
+	c.must(":1", "HSET", "wordy", "t", distinct.String())
+	c.must("+OK", "JSON.SET", "book", "$", `{"t":"`+text+`"}`)
+	searcher.story(`
+		FT.SEARCH hashes lighthouse NOCONTENT SORTBY t => [2 small large]
+		FT.SEARCH json lighthouse NOCONTENT => [1 book]
+		FT.INFO hashes => ...num_docs 2 ...hash_indexing_failures 1 ...more than --search-memory...wordy...`)
+	eventually(t, "the status counts the document", func() error {
+		var s admin.Search
+		if (&backend{node: m.node}).ListIndexes(t.Context(), &s); len(s.Indexes) != 2 || s.Indexes[0].Failures != 1 {
+			return fmt.Errorf("the indexes are %+v", s.Indexes)
+		}
+		return nil
+	})
+	searcher.story(`
+		FT.DROPINDEX hashes DD => OK
+		FT.DROPINDEX json DD => OK
+		KEYS * => [wordy]`)
 }

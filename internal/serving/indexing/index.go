@@ -79,8 +79,8 @@ func (r *Replica) readCatalog() (c *catalog.Catalog, indexes []*index, err error
 // newIndex returns an index that lacks all slots.
 func (s *Service) newIndex(d *catalog.Definition, parsed *schema.Index) *index {
 	empty := shard.New(parsed)
-	empty.Means = &s.means
-	return &index{definition: d, schema: parsed, content: &content{empty, document.NewReader(parsed)}, missing: allSlots}
+	empty.Means, empty.Limit = &s.means, max(s.cfg.Bytes, leastDocumentLimit)
+	return &index{definition: d, schema: parsed, content: &content{empty, document.NewReader(parsed, empty.Limit)}, missing: allSlots}
 }
 
 // named returns the index with a name, followed by its former one if there is one.

@@ -17,8 +17,12 @@ import (
 // that it is building again after a drop, then the largest. An index without its shard is unfit. It is built again when its estimated need
 // fits into the free memory. The estimate shrinks with the tablet, but may still be too high. So a search also starts a trial, a build
 // regardless of the estimate, with growing pauses between trials.
+//
+// A document that alone exceeds the limit is counted as a failure instead, so that the searches of its index go on.
 
 const (
+	// leastDocumentLimit is the memory that a document may take however low Config.Bytes is.
+	leastDocumentLimit = 4 << 20
 	// reviveEvery is the interval at which unfit indexes are compared with the free memory.
 	reviveEvery = time.Second
 	// firstTrialAfter and lastTrialAfter bound the pause before a trial.

@@ -2,6 +2,7 @@ package indexing
 
 import (
 	"slices"
+	"sync"
 
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/eval"
@@ -14,6 +15,9 @@ import (
 // checked only between rounds.
 const maxGrowth = 16 << 20
 
+// largeDocument is the size above which the rounds of a node index only one document at a time. Distinct words take seven times their size.
+const largeDocument = 256 << 10
+
 // round brings the shards of a replica to the state of one snapshot. The worker fills it, another goroutine runs it, and the worker takes
 // its results. Meanwhile the round reads nothing that the worker changes.
 type round struct {
@@ -23,6 +27,7 @@ type round struct {
 	layout    *slot.Layout
 	room      int64   // the bytes that it may still add
 	free      float64 // the free share of the node's memory for shards
+	large     *sync.Mutex
 
 	parts    []*part
 	keys     []shard.Place
@@ -82,7 +87,7 @@ func (r *Replica) beginRound() {
 	}
 	d := &round{
 		snapshot: taken, inspector: r.group.Inspector(), slots: r.slots, layout: r.group.Layout(), room: min(maxGrowth, s.cfg.Bytes/8),
-		keys: r.takePending(), narrowed: r.narrowed, idle: !r.isAwaited(), free: 1 - float64(s.memory.bytes)/float64(s.cfg.Bytes),
+		keys: r.takePending(), narrowed: r.narrowed, idle: !r.isAwaited(), free: 1 - float64(s.memory.bytes)/float64(s.cfg.Bytes), large: &s.large,
 	}
 	filled := r.filled()
 	for _, x := range filled {
@@ -164,7 +169,7 @@ func (d *round) index(v eval.Placed, keys []shard.Place, parts []*part) (left []
 			before := p.shard.Bytes()
 			v.NextCommand()
 			if doc, found := p.reader.Read(v, at); found && !strands {
-				p.shard.Put(doc)
+				d.put(p, doc)
 			} else {
 				p.shard.Delete(at)
 				p.strands = p.strands || found
@@ -173,6 +178,14 @@ func (d *round) index(v eval.Placed, keys []shard.Place, parts []*part) (left []
 		}
 	}
 	return nil
+}
+
+func (d *round) put(p *part, doc *shard.Document) {
+	if doc.Size(p.index.schema) > largeDocument {
+		d.large.Lock()
+		defer d.large.Unlock()
+	}
+	p.shard.Put(doc)
 }
 
 // stepWalk takes one step of the walk.

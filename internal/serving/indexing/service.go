@@ -3,6 +3,7 @@ package indexing
 import (
 	"bytes"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/quorddb/quord/internal/redis/search/catalog"
@@ -70,6 +71,7 @@ type Service struct {
 
 	pools pools
 	means scan.Means
+	large sync.Mutex // held by the round that indexes a large document
 }
 
 // New returns a Service without replicas.

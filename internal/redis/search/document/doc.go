@@ -9,8 +9,8 @@
 // A JSON path may match one value, one array of values, or several values. TEXT and GEO take strings, TAG takes strings and booleans, and
 // NUMERIC takes numbers. A null is like no value. VECTOR takes arrays of numbers that the field's type can hold.
 //
-// With any other value the whole document fails to be indexed, as in Redis. It also fails if its values exceed MaxIndexed bytes, or its
-// paths take more than maxWork. A field with NOINDEX is not read, unless a shard keeps it for sorting.
+// With any other value the whole document fails to be indexed, as in Redis. It also fails if its values exceed the Reader's limit, or its
+// paths take too much work. A field with NOINDEX is not read, unless a shard keeps it for sorting.
 //
 // The package is pure. A Reader and a Loader each belong to one goroutine at a time.
 package document

@@ -95,9 +95,10 @@ func (l *Loader) Vector(at shard.Place, field int) (vector []float64, err error)
 	if err := l.open(at); err != nil {
 		return nil, err
 	}
-	if l.vector, err = l.source.appendVector(l.vector[:0], l.index.On, &l.index.Fields[field]); err != nil {
+	if l.vector, err = l.source.appendVector(l.vector[:0], l.index.On, &l.index.Fields[field], MaxIndexed); err != nil {
 		return nil, l.fail(err)
 	}
+	l.hold(8 * len(l.vector))
 	if len(l.vector) == 0 {
 		return nil, l.fail("internal error: the index has a vector that the store lacks")
 	}

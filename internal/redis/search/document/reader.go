@@ -2,6 +2,7 @@ package document
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -15,8 +16,8 @@ import (
 
 const (
 	// MaxIndexed bounds the bytes of the indexed values of one document. Each value counts valueBytes more, and a vector 8 bytes for each
-	// dimension. Distinct words take seven times their size in a shard, before a node can check its memory.
-	MaxIndexed = 4 << 20
+	// dimension. So much takes about ten seconds, for which the searches of the tablet wait.
+	MaxIndexed = 256 << 20
 	valueBytes = 24
 	// maxKept is the size of the largest document that a Reader keeps, to reuse its memory.
 	maxKept = 64 << 10
@@ -26,6 +27,7 @@ const (
 
 var (
 	errTooLarge = fmt.Errorf("the indexed values of a document may take at most %d bytes", MaxIndexed)
+	errNoMemory = errors.New(shard.TooLarge)
 	errTooSlow  = errors.New("the JSON paths take too much work in this document")
 )
 
@@ -35,11 +37,14 @@ type Reader struct {
 	source   source
 	document shard.Document
 	fields   []shard.Values
-	size     int // of the values so far, towards MaxIndexed
+	size     int // of the values so far, towards the limit
+	limit    int
 }
 
-// NewReader returns the Reader of an index.
-func NewReader(x *schema.Index) *Reader { return &Reader{index: x} }
+// NewReader returns the Reader of an index. A document fails if its values exceed limit bytes, or MaxIndexed. 0 means MaxIndexed.
+func NewReader(x *schema.Index, limit int64) *Reader {
+	return &Reader{index: x, limit: int(min(cmp.Or(limit, MaxIndexed), MaxIndexed))}
+}
 
 // Read returns the document in a place, which is valid until the next call. found is false if there is no key, or one of another type.
 // It is also false if the FILTER rejects the key, but see shard.Excluded. Read does not check the prefixes of the index.
@@ -80,7 +85,7 @@ func (r *Reader) readField(f *schema.Field, to *shard.Values) (err error) {
 	case f.NoIndex && !shard.HasValues(f):
 		return nil
 	case f.Type == schema.Vector:
-		to.Numbers, err = r.source.appendVector(to.Numbers, r.index.On, f)
+		to.Numbers, err = r.source.appendVector(to.Numbers, r.index.On, f, r.limit-r.size)
 		if to.Present = len(to.Numbers) > 0; !to.Present || err != nil {
 			return err
 		}
@@ -99,12 +104,15 @@ func (r *Reader) readField(f *schema.Field, to *shard.Values) (err error) {
 	return addText(f, to, value)
 }
 
-// count counts a value towards MaxIndexed.
+// count counts a value towards the limit.
 func (r *Reader) count(size int) error {
-	if r.size += valueBytes + size; r.size > MaxIndexed {
-		return errTooLarge
+	switch r.size += valueBytes + size; {
+	case r.size <= r.limit:
+		return nil
+	case r.limit < MaxIndexed:
+		return errNoMemory
 	}
-	return nil
+	return errTooLarge
 }
 
 // addText adds the value of a field of a hash, or the content of a JSON string.

@@ -58,7 +58,7 @@ func TestHashes(t *testing.T) {
 		{"f " + pair, float32Blob(1), "Field `f`: invalid vector: its blob has 4 bytes, expected 8"},
 		{"f " + pair, float32Blob(1, float32(math.NaN())), "Field `f`: invalid vector element at index 1: expected a finite number of the type FLOAT32"},
 	} {
-		if got := describe(NewReader(newIndex(t, "SCHEMA "+c.field)), withHash(t, "f", c.value)); got != c.want {
+		if got := describe(NewReader(newIndex(t, "SCHEMA "+c.field), 0), withHash(t, "f", c.value)); got != c.want {
 			t.Errorf("%s with %q: got %s, want %s", c.field, c.value, got, c.want)
 		}
 	}
@@ -99,7 +99,7 @@ func TestJSON(t *testing.T) {
 		{"$.f", "VECTOR FLAT 6 TYPE INT8 DIM 1 DISTANCE_METRIC L2", `[128]`, "invalid vector element at index 0: expected a finite number of the type INT8"},
 	} {
 		x := newIndex(t, "ON JSON SCHEMA "+c.path+" AS f "+c.kind)
-		if got := strings.TrimPrefix(describe(NewReader(x), withJSON(t, `{"f":`+c.value+`}`)), "Field `f`: "); got != c.want {
+		if got := strings.TrimPrefix(describe(NewReader(x, 0), withJSON(t, `{"f":`+c.value+`}`)), "Field `f`: "); got != c.want {
 			t.Errorf("%s %s with %.40s: got %s, want %s", c.path, c.kind, c.value, got, c.want)
 		}
 	}
@@ -107,7 +107,7 @@ func TestJSON(t *testing.T) {
 
 // A key of another type or slot would be indexed, or a document would get the values of the one before it.
 func TestReaderFindsOnlyItsDocument(t *testing.T) {
-	r := NewReader(newIndex(t, "SCHEMA a TAG n NUMERIC"))
+	r := NewReader(newIndex(t, "SCHEMA a TAG n NUMERIC"), 0)
 	for _, c := range []struct {
 		view *testView
 		want string
@@ -131,7 +131,7 @@ func TestReaderFindsOnlyItsDocument(t *testing.T) {
 
 // A search would find a document after its expiry, or by a field that has expired.
 func TestExpiries(t *testing.T) {
-	r := NewReader(newIndex(t, "SCHEMA a TAG b TAG"))
+	r := NewReader(newIndex(t, "SCHEMA a TAG b TAG"), 0)
 	v := withHash(t, "a", "x", "b", "y").do(t, "PEXPIREAT", "key", "30")
 	v.do(t, "HPEXPIREAT", "key", "10", "FIELDS", "1", "a").do(t, "HPEXPIREAT", "key", "20", "FIELDS", "1", "b")
 	if d, _ := r.Read(v, testPlace); d.ExpireAt != 30 || d.FieldsExpireAt != 10 {
@@ -153,7 +153,7 @@ func TestLargeDocuments(t *testing.T) {
 	}
 	v := withHash(t, fields...)
 	v.Reads = 0
-	if got := describe(NewReader(newIndex(t, "SCHEMA f1 NUMERIC f19999 NUMERIC g TAG")), v); got != "[1] [19999] missing" || v.Reads > 12 {
+	if got := describe(NewReader(newIndex(t, "SCHEMA f1 NUMERIC f19999 NUMERIC g TAG"), 0), v); got != "[1] [19999] missing" || v.Reads > 12 {
 		t.Errorf("got %s after %d reads of elements", got, v.Reads)
 	}
 
@@ -171,20 +171,37 @@ func TestLargeDocuments(t *testing.T) {
 		view  *testView
 		want  error
 	}{
-		{newIndex(t, "SCHEMA"+copies), withHash(t, "$.f", mebibyte), errTooLarge},
-		{newIndex(t, "ON JSON SCHEMA"+copies), withJSON(t, `{"f":"`+mebibyte+`"}`), errTooLarge},
-		{newIndex(t, "ON JSON SCHEMA"+copies), withJSON(t, `{"f":[`+strings.Repeat(`"",`, 40_000)+`""]}`), errTooLarge},
+		{newIndex(t, "SCHEMA"+copies), withHash(t, "$.f", mebibyte), errNoMemory},
+		{newIndex(t, "ON JSON SCHEMA"+copies), withJSON(t, `{"f":"`+mebibyte+`"}`), errNoMemory},
+		{newIndex(t, "ON JSON SCHEMA"+copies), withJSON(t, `{"f":[`+strings.Repeat(`"",`, 40_000)+`""]}`), errNoMemory},
+		{newIndex(t, "ON JSON SCHEMA $.f[*] AS f "+pair), withJSON(t, `{"f":[`+strings.Repeat(`[1,2],`, 270_000)+`[1,2]]}`), errNoMemory},
 		{newIndex(t, "ON JSON SCHEMA $"+descents+".f TAG"), withJSON(t, nested), errTooSlow},
 	} {
-		if got := describe(NewReader(c.index), c.view); !strings.HasSuffix(got, c.want.Error()) {
+		if got := describe(NewReader(c.index, 4<<20), c.view); !strings.HasSuffix(got, c.want.Error()) {
 			t.Errorf("got %.200s, want %v", got, c.want)
 		}
+	}
+	for i := 17; i < 257; i++ {
+		copies += fmt.Sprintf(" $.f AS f%d TAG", i)
+	}
+	if got := describe(NewReader(newIndex(t, "SCHEMA"+copies), 1<<40), withHash(t, "$.f", mebibyte)); !strings.HasSuffix(got, errTooLarge.Error()) {
+		t.Errorf("got %.200s, want %v", got, errTooLarge)
+	}
+}
+
+// A search would miss a large JSON document because an ordinary path runs out of work.
+func TestTheWorkOfPathsGrowsWithTheDocument(t *testing.T) {
+	const items = 400_000
+	v := withJSON(t, `{"items":[`+strings.Repeat(`{"n":1,"t":"a"},`, items)+`{}]}`)
+	x := newIndex(t, "ON JSON SCHEMA $.items[*].n AS n NUMERIC $..t AS t TAG $.items[?(@.n>0)].t AS u TAG")
+	if d, _ := NewReader(x, 0).Read(v, testPlace); d.Failure != "" || len(d.Fields[0].Numbers) != items || len(d.Fields[2].Texts) != items {
+		t.Errorf("the document fails: %s", d.Failure)
 	}
 }
 
 // Each index of each replica has a Reader. Idle ones would keep their last documents, beyond --search-memory.
 func TestAReaderKeepsNoLargeDocument(t *testing.T) {
-	r := NewReader(newIndex(t, "SCHEMA a TAG"))
+	r := NewReader(newIndex(t, "SCHEMA a TAG"), 0)
 	d, _ := r.Read(withHash(t, "a", strings.Repeat("x", maxKept)), testPlace)
 	if len(d.Fields[0].Texts[0]) != maxKept || r.fields != nil || r.document.Fields != nil {
 		t.Errorf("the document has %d bytes, and the reader keeps its fields", len(d.Fields[0].Texts[0]))

@@ -11,8 +11,9 @@ import (
 )
 
 const (
-	// maxWork bounds the work on the JSON of one document to about a quarter of a second.
-	maxWork = jsontext.MaxWork / 4
+	// maxWork bounds the work on the JSON of one document to about a quarter of a second, and workPerByte more for each of its bytes.
+	maxWork     = jsontext.MaxWork / 4
+	workPerByte = 256
 	// openWork is the time of finding a key in a snapshot, in nanoseconds. A View counts far less for it.
 	openWork = 10_000
 	// fieldWork is that of finding a field of a hash.
@@ -54,6 +55,7 @@ func (s *source) open(v eval.Placed, on schema.Source, at shard.Place) bool {
 		}
 		s.meter = jsontext.Meter{Left: maxWork, Total: v}
 		s.json = jsondoc.Open(r.Value, pieces, &s.meter)
+		s.meter.Left += workPerByte * int64(s.json.Root.Size())
 		return true
 	}
 	return false

@@ -14,9 +14,10 @@ import (
 const componentWork = 30
 
 // appendVector appends the components of the vectors in a field to an empty slice. It appends none if the document lacks the field.
-func (s *source) appendVector(dst []float64, on schema.Source, f *schema.Field) ([]float64, error) {
+// It stops early, without an error, once the slice has more than room bytes.
+func (s *source) appendVector(dst []float64, on schema.Source, f *schema.Field, room int) ([]float64, error) {
 	if on == schema.JSON {
-		dst, err := s.appendMatches(dst, f)
+		dst, err := s.appendMatches(dst, f, room)
 		return dst, s.incomplete(err)
 	}
 	blob, found := s.field(f.Path)
@@ -41,10 +42,10 @@ func badComponent(f *schema.Field, i int) error {
 }
 
 // appendMatches is like appendVector for a JSON document. Each match of the path is a vector, or an array of vectors.
-func (s *source) appendMatches(dst []float64, f *schema.Field) (_ []float64, err error) {
+func (s *source) appendMatches(dst []float64, f *schema.Field, room int) (_ []float64, err error) {
 	add := func(_ jsondoc.Step, v jsondoc.Value) bool {
 		dst, err = s.appendArray(dst, f, v)
-		return err == nil
+		return err == nil && 8*len(dst) <= room
 	}
 	f.JSONPath.Each(&s.json, func(_ []jsondoc.Step, v jsondoc.Value) bool {
 		if v.Kind() == jsontext.Array && s.json.Child(v, jsondoc.Step{}).Kind() == jsontext.Array {
@@ -63,8 +64,6 @@ func (s *source) appendArray(dst []float64, f *schema.Field, array jsondoc.Value
 		return dst, nil
 	case kind != jsontext.Array:
 		return dst, fmt.Errorf("invalid JSON type: a VECTOR field cannot hold the type %s", kind)
-	case 8*(start+dimensions) > MaxIndexed:
-		return dst, errTooLarge
 	}
 	s.meter.Spend(componentWork * dimensions)
 	dst = slices.Grow(dst, dimensions)

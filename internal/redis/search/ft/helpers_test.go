@@ -124,7 +124,7 @@ func (c *cluster) writeTo(v *tablet, args [][]byte) {
 		c.t.Fatalf("%q: %s", args, reply)
 	}
 	at := shard.Place{Key: string(args[1]), Slot: slot.Of(args[1])}
-	if d, found := document.NewReader(c.index).Read(v, at); found && c.index.Holds(args[1]) {
+	if d, found := document.NewReader(c.index, 0).Read(v, at); found && c.index.Holds(args[1]) {
 		v.shard.Put(d)
 	} else {
 		v.shard.Delete(at)

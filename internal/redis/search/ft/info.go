@@ -54,7 +54,7 @@ func (e *evaluation) info(view *shard.View) (f figures) {
 
 // walk counts the documents in the store.
 func (e *evaluation) walk() (f figures) {
-	reader := document.NewReader(e.call.index)
+	reader := document.NewReader(e.call.index, int64(e.Memory().Reply))
 	for next, more := (position{}), true; more; {
 		var places []shard.Place
 		places, next, more = e.findDocuments(next)

@@ -123,7 +123,8 @@ func (e *evaluation) searches(view *shard.View) []*shard.Search {
 	var reader *document.Reader
 	for at := range s.Changed {
 		if changed == nil {
-			changed, reader = shard.New(e.call.index), document.NewReader(e.call.index)
+			changed, reader = shard.New(e.call.index), document.NewReader(e.call.index, view.Limit())
+			changed.Limit = view.Limit()
 		}
 		d, found := reader.Read(e, at)
 		if !found {

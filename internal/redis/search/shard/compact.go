@@ -31,7 +31,7 @@ func (r renumbering) of(old uint32) (document uint32, kept bool) { return r[old]
 // Compact returns a new shard with the present documents of the chosen slots. They keep their marks of Doubt. s does not change.
 func (s *Shard) Compact(keep func(slot uint16) bool) *Shard {
 	next, numbers := New(s.index), make(renumbering, s.places.len())
-	next.Means = s.Means
+	next.Means, next.Limit = s.Means, s.Limit
 	for old := range s.present {
 		if place := s.places.at(old); keep(slotOf(place)) {
 			next.add(&entry{place, s.fingerprints[old], s.sizes[old], s.lengths[old], s.peaks[old], s.expiries.of(old), s.reason(old), s.traitsOf(old)})

@@ -33,6 +33,9 @@ func placeOf(place []byte) Place { return Place{string(keyOf(place)), slotOf(pla
 // it because it may pass once that field has expired.
 const Excluded = "excluded"
 
+// TooLarge is the Failure of a document that exceeds Shard.Limit.
+const TooLarge = "the document alone needs more than --search-memory"
+
 // Document holds the indexed values of one key.
 type Document struct {
 	Place

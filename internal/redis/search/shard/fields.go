@@ -65,13 +65,30 @@ func (s *Shard) prepare() {
 	}
 }
 
+// growth watches the memory that a new document takes. Numbers and points need no watch: package document counts more for them.
+type growth struct {
+	before   int64 // Shard.Bytes without the document
+	values   int
+	exceeded bool
+}
+
+// fits counts a word, a tag or a vector. It reports whether the document is still within the Limit, with extra bytes beside the shard.
+func (s *Shard) fits(g *growth, extra int64) bool {
+	const measureEvery = 256
+	if g.values++; g.values%measureEvery == 0 && s.Limit > 0 {
+		s.measure()
+		g.exceeded = g.exceeded || s.bytes-g.before+extra > s.Limit
+	}
+	return !g.exceeded
+}
+
 // addFields adds the values of a new document, and returns its length: the number of its words, each with the weight of its field. It also
-// returns the result of peakOf.
-func (s *Shard) addFields(document uint32, in language, fields []Values) (_, peak uint32) {
+// returns the result of tally.peak. It stops, and fits is false, once the document exceeds the Limit.
+func (s *Shard) addFields(document uint32, in language, fields []Values) (_, peak uint32, fits bool) {
 	var length uint64
 	var room [256]uint64
-	words := room[:0]
-	for i := range fields {
+	words, g := tally(room[:0]), growth{before: s.bytes}
+	for i := 0; i < len(fields) && !g.exceeded; i++ {
 		f, to, v := &s.index.Fields[i], &s.fields[i], &fields[i]
 		if !v.Present {
 			if f.IndexMissing {
@@ -90,11 +107,11 @@ func (s *Shard) addFields(document uint32, in language, fields []Values) (_, pea
 			}
 		case f.NoIndex:
 		case f.Type == schema.Text:
-			before := len(words)
-			words = s.addWords(words, document, in, i, v.Texts)
-			length += uint64(len(words)-before) * uint64(s.textFields.weights[s.textFields.ordinals[i]])
+			before := g.values
+			words = s.addWords(words, &g, document, in, i, v.Texts)
+			length += uint64(g.values-before) * uint64(s.textFields.weights[s.textFields.ordinals[i]])
 		case f.Type == schema.Tag:
-			s.addTags(document, i, v.Texts)
+			s.addTags(&g, document, i, v.Texts)
 		case f.Type == schema.Geo:
 			for _, p := range v.Points {
 				to.values.addNumber(document, float64(geo.Encode(p)))
@@ -103,14 +120,17 @@ func (s *Shard) addFields(document uint32, in language, fields []Values) (_, pea
 			to.values.documents = append(to.values.documents, document)
 			for vector := range slices.Chunk(v.Numbers, f.Vector.Dimensions) {
 				to.vectors.Add(document, vector)
+				if !s.fits(&g, 0) {
+					break
+				}
 			}
 		}
 	}
-	return uint32(min(length, math.MaxUint32)), peakOf(words)
+	return uint32(min(length, math.MaxUint32)), words.peak(), !g.exceeded
 }
 
-// addWords adds the texts of a TEXT field, and appends their words to a list for peakOf.
-func (s *Shard) addWords(words []uint64, document uint32, in language, field int, values [][]byte) []uint64 {
+// addWords adds the texts of a TEXT field, and returns the tally with their words.
+func (s *Shard) addWords(words tally, g *growth, document uint32, in language, field int, values [][]byte) tally {
 	ordinal := s.textFields.ordinals[field]
 	var first, position uint64
 	for _, value := range values {
@@ -119,18 +139,24 @@ func (s *Shard) addWords(words []uint64, document uint32, in language, field int
 			number := s.words.number(word)
 			s.words.stem(number, in)
 			s.words.note(number, occurrence{position<<s.textFields.bits | uint64(ordinal), document})
-			words = append(words, uint64(number)<<32|uint64(s.textFields.weights[ordinal]))
+			words = words.with(number, s.textFields.weights[ordinal])
+			if !s.fits(g, bytesOf(words)) {
+				return words
+			}
 		}
 		first = position + textGap
 	}
 	return words
 }
 
-func (s *Shard) addTags(document uint32, field int, values [][]byte) {
+func (s *Shard) addTags(g *growth, document uint32, field int, values [][]byte) {
 	tags := s.fields[field].tags
 	for _, value := range values {
 		for tag := range s.splitter.Tags(&s.index.Fields[field], value) {
 			tags.note(tags.number(tag), occurrence{document: document})
+			if !s.fits(g, 0) {
+				return
+			}
 		}
 	}
 }

@@ -17,7 +17,7 @@ type documents struct {
 	// These are only appended to, apart from the expiries.
 	places   texts // by document, see appendPlace
 	lengths  []uint32
-	peaks    []uint32 // see peakOf
+	peaks    []uint32 // see tally.peak
 	reasons  column   // of the failures
 	expiries expiries
 	// traits is empty unless the index has a ScoreField or a LanguageField.
@@ -81,6 +81,8 @@ func (d *documents) reason(document uint32) []byte {
 type Shard struct {
 	// Means is shared with the other shards of the node. It may be set before the first document.
 	Means *scan.Means
+	// Limit bounds the memory that one document adds, unless it is 0. A larger document fails with TooLarge.
+	Limit int64
 
 	index *schema.Index
 	documents
@@ -125,14 +127,24 @@ func (s *Shard) Put(d *Document) {
 	if s.fields == nil {
 		s.prepare()
 	}
+	fits := true
 	if e.size = uint32(min(d.Size(s.index), math.MaxInt32)); d.Failure == "" {
 		e.score = float32(d.Score)
 		if s.index.LanguageField != nil {
 			e.language = languageOf(d.Language)
 		}
-		e.length, e.peak = s.addFields(uint32(s.places.len()), e.language, d.Fields)
+		e.length, e.peak, fits = s.addFields(uint32(s.places.len()), e.language, d.Fields)
 	}
 	s.add(&e)
+	if !fits { // the failure keeps the fingerprint, so the same values are not tried again
+		s.remove(uint32(s.places.len() - 1))
+		*s = *s.Compact(func(uint16) bool { return true })
+		if s.fields == nil {
+			s.prepare()
+		}
+		failed := Document{Place: d.Place, Failure: TooLarge}
+		s.add(&entry{place: e.place, fingerprint: e.fingerprint, expiry: e.expiry, size: uint32(failed.Size(s.index)), reason: []byte(TooLarge)})
+	}
 	s.measure()
 }
 
@@ -248,6 +260,7 @@ type View struct {
 	textFields *textFields
 
 	memory Memory
+	limit  int64
 }
 
 // Memory is the memory of a shard, in bytes.
@@ -265,7 +278,7 @@ func (s *Shard) View() *View {
 	n := s.places.len()
 	v := &View{
 		index: s.index, documents: s.documents, fields: make([]fieldView, len(s.fields)), words: s.words.lexicon(n),
-		textFields: s.textFields, memory: Memory{Total: s.bytes, Words: s.words.bytes()},
+		textFields: s.textFields, memory: Memory{Total: s.bytes, Words: s.words.bytes()}, limit: s.Limit,
 	}
 	v.live, v.failed = slices.Clone(s.live), slices.Clone(s.failed)
 	v.expiries, v.earliestDue = s.expiries.share()
@@ -283,6 +296,9 @@ func (v *View) Documents() int { return v.liveCount }
 
 // Failures returns the number of the documents that cannot be indexed, whether they have expired or not.
 func (v *View) Failures() int { return v.failedCount }
+
+// Limit returns the Limit of the shard.
+func (v *View) Limit() int64 { return v.limit }
 
 // Memory returns the memory that the shard had.
 func (v *View) Memory() Memory { return v.memory }

@@ -203,3 +203,42 @@ func TestACompactionKeepsTheDoubts(t *testing.T) {
 		t.Errorf("%d documents remain", s.View().Documents())
 	}
 }
+
+// One document would take the memory of a node, or cost the others their place in the index.
+func TestADocumentAboveTheLimitFails(t *testing.T) {
+	var distinct strings.Builder
+	for rank := range uint64(20_000) {
+		distinct.WriteString(wordOfRank(rank) + ",")
+	}
+	for kind, others := range map[string]string{"TEXT": "small", "TAG": "@f:{small}"} {
+		s := New(newIndex(t, "SCHEMA f "+kind))
+		s.Limit = 64 << 10
+		for _, key := range []string{"first", "large", "last"} { // the first one meets an empty shard
+			s.Put(newDocument(key, textValues(distinct.String())))
+			if key != "large" {
+				s.Put(newDocument(key, textValues("small")))
+			}
+		}
+		v := s.View()
+		if got := found(t, v, others, 0); got != found(t, v, "*", 0) || v.Documents() != 2 || v.Failures() != 1 || s.Bytes() > s.Limit {
+			t.Errorf("%s: finds %s among %d documents and %d failures, in %d bytes", kind, got, v.Documents(), v.Failures(), s.Bytes())
+		}
+		if s.Put(newDocument("large", textValues(distinct.String()))); s.View() != v {
+			t.Errorf("%s: the same values are tried again", kind)
+		}
+	}
+}
+
+// TFIDF would divide the scores of a long document by a wrong peak, or its words would take memory for each occurrence.
+func TestTheTallyOfALongDocument(t *testing.T) {
+	var words tally
+	for i := range uint32(300_000) {
+		words = words.with(i%1000, 1+i%1000)
+	}
+	if size, peak := cap(words), words.peak(); peak != 300*1000 || size > 100_000 {
+		t.Errorf("the peak is %d, in %d elements", peak, size)
+	}
+	if peak := (tally{}).with(1, 1<<31).with(1, 1<<31).with(2, 1).peak(); peak != 1<<32-1 {
+		t.Errorf("the peak is %d after an overflow", peak)
+	}
+}

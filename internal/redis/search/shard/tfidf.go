@@ -34,19 +34,39 @@ const (
 	OldBM25
 )
 
-// peakOf returns the highest f among the words of a document. Each of its occurrences is the number of a word in the upper half, and its
-// weight in the lower one. peakOf sorts them.
-func peakOf(occurrences []uint64) uint32 {
-	slices.Sort(occurrences)
-	var peak, f uint64
-	for i, o := range occurrences {
-		if i > 0 && o>>32 != occurrences[i-1]>>32 {
-			f = 0
-		}
-		f += o & math.MaxUint32
-		peak = max(peak, f)
+// tally sums the weights of the words of a document. Each element has the number of a word in its upper half, and a weight in the lower one.
+type tally []uint64
+
+// with returns the tally with a further occurrence. A long tally is merged before it grows, so that its memory follows the distinct words.
+func (t tally) with(word, weight uint32) tally {
+	const long = 1 << 16
+	if len(t) == cap(t) && len(t) >= long {
+		t = t.merged()
+		t = slices.Grow(t, len(t)/2)
 	}
-	return uint32(min(peak, math.MaxUint32))
+	return append(t, uint64(word)<<32|uint64(weight))
+}
+
+// merged returns the tally with one element for each word. It overwrites t.
+func (t tally) merged() tally {
+	slices.Sort(t)
+	sums := t[:0]
+	for _, o := range t {
+		if last := len(sums) - 1; last >= 0 && sums[last]>>32 == o>>32 {
+			sums[last] += min(o&math.MaxUint32, math.MaxUint32-sums[last]&math.MaxUint32)
+		} else {
+			sums = append(sums, o)
+		}
+	}
+	return sums
+}
+
+// peak returns the highest f among the words. It overwrites t.
+func (t tally) peak() (peak uint32) {
+	for _, sum := range t.merged() {
+		peak = max(peak, uint32(sum))
+	}
+	return peak
 }
 
 // divide divides the sums of the terms by the norm and the slop of their documents.
