@@ -84,6 +84,8 @@ type Config struct {
 	ScriptRuns func()
 	// Behind reports whether the store is so far behind that long writes have to wait. It may be nil.
 	Behind func() bool
+	// Fits reports whether the node has memory now for long writes with so many bytes of arguments. It may be nil.
+	Fits func(bytes int) bool
 	// MovesSoon is called when a member has come or gone, so that replicas will move after Settle. It must not wait, and may be nil.
 	MovesSoon func()
 	// Yield is called about every second while copies leave most of their time to clients, so that the store's own work does the same.
@@ -250,7 +252,7 @@ func New(cfg Config, now Now) (*Core, error) {
 	if err := c.startServices(); err != nil {
 		return nil, err
 	}
-	c.heavy.Behind, c.heavy.Long.Running.Progress, c.local.Slow = cfg.Behind, cfg.ScriptRuns, cfg.SlowRead
+	c.heavy.Behind, c.heavy.Fits, c.heavy.Long.Running.Progress, c.local.Slow = cfg.Behind, cfg.Fits, cfg.ScriptRuns, cfg.SlowRead
 	c.At(now)
 	c.router.Add(System)
 	c.system = &tabletState{id: System}

@@ -2,6 +2,7 @@ package core_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -74,6 +75,24 @@ func TestScansWaitForTheirTurn(t *testing.T) {
 	w.run(time.Second)
 	if deferred() > 0 {
 		t.Error("some scans were never evaluated")
+	}
+}
+
+// A long write would kill a leader that has no memory for its copies, or would not be tried again once there is some.
+func TestALongWriteWaitsForMemory(t *testing.T) {
+	const tab, size = 3 * tabletSlots, 600 << 10
+	room := size / 2
+	w := newCluster(t, sim.Config{Seed: 313, Adjust: func(_ *sim.Machine, cfg *core.Config) {
+		cfg.Fits = func(bytes int) bool { return bytes <= room }
+	}}, 3)
+	long := w.Leader(tab).Ask("SET", key(tab), strings.Repeat("x", size))
+	w.must(w.Leader(tab), "SET", "{"+key(tab)+"}short", "v")
+	if w.run(time.Second); long.OK() {
+		t.Fatal("the write was applied without memory")
+	}
+	room = size + 100
+	if w.answered(3*time.Second, long); !long.OK() {
+		t.Errorf("with memory, the write ends with %s", long.Reply())
 	}
 }
 

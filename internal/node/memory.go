@@ -42,6 +42,16 @@ func sharesOf(memory config.Size) cacheShares {
 	return cacheShares{blocks: m/4 - m/32, strings: m / 32, memTable: maxMemTableBytes, values: m / 4, pages: m / 16, accesses: m / 32, journal: min(m/8, maxJournalBytes), changes: min(m/8, maxChangesBytes)}
 }
 
+// cacheMemory returns the memory of which the caches get their shares. It is --memory, unless the machine would have no room left for the
+// largest write, as with the least --memory in a container of 128 MiB.
+func cacheMemory(cfg *config.Serve) config.Size {
+	const beside, least = 96 * config.MiB, config.MinMemory / 2
+	if cfg.Machine == 0 {
+		return cfg.Memory
+	}
+	return min(cfg.Memory, max(cfg.Machine-beside, least))
+}
+
 // leastForResidents is the least cache of values with residents. A smaller one has so few keys of each slot that its leaves would be half empty.
 var leastForResidents int64 = 192 << 20
 
@@ -81,4 +91,27 @@ func commandMemory(cfg *config.Serve) uint32 {
 		return 0
 	}
 	return uint32(bytes / config.MiB)
+}
+
+// clientRoom holds the bytes that all clients of a node share.
+type clientRoom struct {
+	// buffers is for unread replies, and as much for the pipelines whose clients do not read yet.
+	buffers int64
+	// commands is for the commands that arrive or are under way. The node holds many copies of them, so together they get no more than the
+	// largest write that it survives.
+	commands int64
+	// command bounds a single command, which may be a message or a read. 0 leaves it to --max-value.
+	command int
+}
+
+func clientRoomOf(cfg *config.Serve) (r clientRoom) {
+	r.buffers = max(int64(cfg.Memory)/8, 2*int64(cfg.MaxValue))
+	if cfg.Machine > 0 {
+		r.buffers, r.command = min(r.buffers, int64(cfg.Machine)/4), int(cfg.Machine/commandFactor)
+	}
+	r.commands = r.buffers
+	if mib := commandMemory(cfg); mib > 0 {
+		r.commands = min(r.commands, int64(eval.MostArguments(int(mib)<<20)))
+	}
+	return r
 }

@@ -58,6 +58,25 @@ func TestTheMachineLimitsAScript(t *testing.T) {
 	}
 }
 
+// Clients together would get more memory than a small machine has, or a large machine would be held to the bounds of a small one.
+func TestTheRoomForClientsFollowsTheMachine(t *testing.T) {
+	const mib = 1 << 20
+	for _, c := range []struct {
+		machine, memory, caches config.Size
+		want                    clientRoom
+	}{
+		{128 * mib, 64 * mib, 32 * mib, clientRoom{32 * mib, 8 * mib, 128 * mib / 6}},
+		{1024 * mib, 256 * mib, 256 * mib, clientRoom{64 * mib, 39 * mib, 1024 * mib / 6}},
+		{16384 * mib, 4096 * mib, 4096 * mib, clientRoom{512 * mib, 512 * mib, 16384 * mib / 6}},
+		{0, 64 * mib, 64 * mib, clientRoom{64 * mib, 64 * mib, 0}},
+	} {
+		cfg := &config.Serve{Machine: c.machine, Memory: c.memory, MaxValue: 32 * mib}
+		if got, caches := clientRoomOf(cfg), cacheMemory(cfg); got != c.want || caches != c.caches {
+			t.Errorf("a machine of %d MiB has %+v and caches for %d, want %+v and %d", c.machine/mib, got, caches, c.want, c.caches)
+		}
+	}
+}
+
 // Two compactions cannot keep up with the writes of a large machine, and many would exceed the memory of a small node.
 func TestCompactionsGrowWithTheMachine(t *testing.T) {
 	for _, c := range []struct {

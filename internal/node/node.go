@@ -195,7 +195,7 @@ func (n *Node) open(ctx context.Context, l listeners, key ed25519.PrivateKey, st
 	n.sentinel.addr = cc.Sentinel.Addr
 	cc.Families, cc.Pipelines = &n.families, &n.pipelines
 	cc.SlowRead, cc.ScriptRuns = newSlowReads(n.cfg.Memory), n.scriptRuns
-	cc.StringBytes = int(sharesOf(n.cfg.Memory).strings)
+	cc.StringBytes = int(sharesOf(cacheMemory(&n.cfg)).strings)
 	switch {
 	case start == config.Create:
 		if err := n.createCluster(&cc); err != nil {
@@ -269,7 +269,7 @@ func growStack() {
 
 func (n *Node) storeConfig() store.Config {
 	tables, _ := splitFiles(allowedFiles(), n.cfg.MaxClients+n.cfg.MaxClients/2) // with those of a Sentinel
-	shares := sharesOf(n.cfg.Memory)
+	shares := sharesOf(cacheMemory(&n.cfg))
 	return store.Config{
 		Dir: filepath.Join(n.cfg.Dir, storeDir), OpenTables: tables,
 		CacheBytes: shares.blocks, MemTableBytes: shares.memTable, ValueCacheBytes: shares.values,
@@ -303,8 +303,8 @@ func (n *Node) coreConfig(pub ed25519.PublicKey, boot uint64) core.Config {
 			DismissClients: n.dismissClients,
 		},
 		Store: n.store, MaxValue: int(n.cfg.MaxValue), RequestTimeout: n.cfg.RequestTimeout, Behind: n.store.Behind, MovesSoon: n.store.CheckpointSoon,
-		Growth: growth, Version: n.build.Version, OutOfMemory: n.outOfMemory.Store, AccessBytes: int(sharesOf(n.cfg.Memory).accesses),
-		PageBytes: int(sharesOf(n.cfg.Memory).pages), Withheld: n.store.Withheld, Yield: n.store.Yield, Stopwatch: elapsed,
+		Growth: growth, Version: n.build.Version, OutOfMemory: n.outOfMemory.Store, AccessBytes: int(sharesOf(cacheMemory(&n.cfg)).accesses),
+		PageBytes: int(sharesOf(cacheMemory(&n.cfg)).pages), Fits: newHeadroom(&n.cfg, n.store).fits, Withheld: n.store.Withheld, Yield: n.store.Yield, Stopwatch: elapsed,
 		Indexing: indexing.Config{Bytes: int64(n.cfg.SearchMemory), Uses: n.searchBytes.Store, Commands: &n.searches},
 	}
 	if _, total, err := n.store.DiskSpace(); err != nil {
@@ -424,11 +424,12 @@ func (n *Node) serve(ctx context.Context, l listeners) error {
 	if n.cfg.Rescue {
 		n.log.Warn(l.rescueWarning())
 	}
+	room := clientRoomOf(&n.cfg)
 	s, err := server.New(server.Config{
 		NodeID: n.self.String(), Families: &n.families, Pipelines: &n.pipelines, Loops: n.loops, Password: n.cfg.Password, Replaced: n.replaced, Rescue: n.cfg.Rescue, MaxClients: clients, MaxValue: int(n.cfg.MaxValue), Log: n.log, Gate: n.tls.gate,
 		Audit: n.audit, AuditWrites: n.cfg.AuditWrites, Saver: n.saver, RDB: n.rdb, MaxCopies: int64(n.cfg.Memory) / 32, AnswerConsole: n.pages.Answer,
-		MaxInput: max(int64(n.cfg.Memory)/8, 2*int64(n.cfg.MaxValue)), MaxPipelines: max(int64(n.cfg.Memory)/64, 4<<20),
-		MaxReplies: max(int64(n.cfg.Memory)/8, 2*int64(n.cfg.MaxValue)), MaxSubscribed: int64(n.cfg.Memory) / 16, MaxCached: int64(n.cfg.Memory) / 16,
+		MaxInput: room.commands, MaxAhead: room.buffers, MaxCommand: room.command, MaxPipelines: max(int64(n.cfg.Memory)/64, 4<<20),
+		MaxReplies: room.buffers, MaxSubscribed: int64(n.cfg.Memory) / 16, MaxCached: int64(n.cfg.Memory) / 16,
 		MaxSampled: int64(n.cfg.Memory) / 8, Standalone: n.standalone.front(), Searches: &n.searches, Marks: n.publisher,
 		Work: n.worker.core.Work(), RequestTimeout: n.cfg.RequestTimeout,
 	}, &backend{node: n})

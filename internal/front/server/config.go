@@ -1,9 +1,11 @@
 package server
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/loop"
@@ -62,9 +64,14 @@ type Config struct {
 	// times as long, or take eval.MemoryLimit if that is set higher.
 	MaxOutput int
 	// MaxInput bounds the input buffers of all connections together, without the first 64 KiB of each; default 1 GiB. A
-	// connection that needs more waits, and clients that send too slowly are disconnected. It includes the commands
-	// of clients that write a long pipeline before they read (package input).
+	// connection that needs more waits, and clients that send too slowly are disconnected. A command keeps its memory until its
+	// reply, so this also bounds the large commands under way. One command may exceed it.
 	MaxInput int64
+	// MaxAhead bounds the commands of clients that write a long pipeline before they read (package input). Unless it is above MaxInput, they
+	// count towards MaxInput.
+	MaxAhead int64
+	// MaxCommand bounds the bytes of a command or a transaction; by default and at most, twice MaxValue plus MaxBatchBytes.
+	MaxCommand int
 	// MaxPipelines is further memory for reading pipelines in pieces of up to 64 KiB instead of 4 KiB (resp.Pool); default a quarter of
 	// MaxInput. It bounds the writes under way, of which a node holds several copies.
 	MaxPipelines int64
@@ -120,7 +127,7 @@ func (c Config) Validate() error {
 		"MaxClients": int64(c.MaxClients), "MaxValue": int64(c.MaxValue), "MaxKey": int64(c.MaxKey),
 		"MaxBatch": int64(c.MaxBatch), "MaxBatchBytes": int64(c.MaxBatchBytes), "MaxOutput": int64(c.MaxOutput),
 		"MaxPushed": int64(c.MaxPushed), "MaxInput": c.MaxInput, "MaxPipelines": c.MaxPipelines, "MaxReplies": c.MaxReplies, "MaxSubscribed": c.MaxSubscribed, "MaxCached": c.MaxCached,
-		"MaxCopies": c.MaxCopies, "CommandTimeout": int64(c.CommandTimeout),
+		"MaxCopies": c.MaxCopies, "MaxAhead": c.MaxAhead, "MaxCommand": int64(c.MaxCommand), "CommandTimeout": int64(c.CommandTimeout),
 		"WriteTimeout": int64(c.WriteTimeout), "PartingTimeout": int64(c.CloseTimeout), "AuthTimeout": int64(c.AuthTimeout),
 		"AdminTimeout": int64(c.AdminTimeout), "IdleTimeout": int64(c.IdleTimeout), "RequestTimeout": int64(c.RequestTimeout),
 	} {
@@ -130,9 +137,6 @@ func (c Config) Validate() error {
 	}
 	if c.MaxValue > maxSkip {
 		return fmt.Errorf("server: MaxValue is %d, the protocol allows %d at most", c.MaxValue, maxSkip)
-	}
-	if d := c.withDefaults(); d.MaxInput < 2*int64(d.MaxValue) {
-		return fmt.Errorf("server: MaxInput is %d, which does not hold two values of %d", d.MaxInput, d.MaxValue)
 	}
 	return nil
 }
@@ -201,7 +205,8 @@ func (c *Config) limits(authenticated bool) resp.Limits {
 	if !authenticated {
 		return resp.BeforeAuth()
 	}
-	return resp.Limits{MaxBulk: c.MaxValue, MaxPayload: maxPayload, MaxCommand: 2*c.MaxValue + c.MaxBatchBytes, MaxSkip: maxSkip}
+	most := cmp.Or(c.MaxCommand, math.MaxInt)
+	return resp.Limits{MaxBulk: c.MaxValue, MaxPayload: min(maxPayload, most), MaxCommand: min(2*c.MaxValue+c.MaxBatchBytes, most), MaxSkip: maxSkip}
 }
 
 // ErrClosed is returned by Serve after Close.

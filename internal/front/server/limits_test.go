@@ -218,7 +218,6 @@ func TestConfigValidate(t *testing.T) {
 	for want, cfg := range map[string]Config{
 		"server: MaxClients is -1, it must not be negative":                     {MaxClients: -1},
 		"server: MaxValue is 1073741824, the protocol allows 536870912 at most": {MaxValue: 1 << 30},
-		"server: MaxInput is 1000, which does not hold two values of 33554432":  {MaxInput: 1000},
 	} {
 		if _, err := New(cfg, newFakeNode(t, 1)); err == nil || err.Error() != want {
 			t.Errorf("got %v, want %s", err, want)

@@ -146,13 +146,18 @@ func (s *Server) Metrics() Metrics {
 	connections, strangers := len(s.sessions), s.unauthenticated.Len()
 	s.mu.Unlock()
 	input, inputWaits := s.input.Usage()
+	maxInput := s.input.Limit()
+	if s.ahead != s.input {
+		ahead, _ := s.ahead.Usage() // nobody waits for it
+		input, maxInput = input+ahead, maxInput+s.ahead.Limit()
+	}
 	replies, repliesWait := s.replies.Usage()
 	c := &s.counted
 	m := Metrics{
 		Connections: connections, MaxConnections: s.cfg.MaxClients,
 		Unauthenticated: strangers, MaxUnauthenticated: s.cfg.maxUnauthenticated(),
 		ThrottledAddrs: s.loginThrottle.Addresses(), MaxThrottledAddrs: auth.MaxThrottled,
-		InputBytes: input, MaxInputBytes: s.cfg.MaxInput, ReplyBytes: replies, MaxReplyBytes: s.cfg.MaxReplies,
+		InputBytes: input, MaxInputBytes: maxInput, ReplyBytes: replies, MaxReplyBytes: s.cfg.MaxReplies,
 		SubscriptionBytes: s.subscribed.Load(), MaxSubscriptionBytes: s.cfg.MaxSubscribed,
 		Waiting:  inputWaits + repliesWait,
 		Accepted: c.accepted.Load(), Rejected: c.rejected.Load(),

@@ -60,6 +60,7 @@ type Server struct {
 	pipelines       *resp.Pool     // memory of input buffers, within the free part of each connection
 	seats           *input.Seats   // for the sessions whose buffers grow for a pipeline
 	input           *budget.Budget // memory of input buffers, without the free part of each connection
+	ahead           *budget.Budget // of pipelines that are read ahead; it may be input
 	replies         *budget.Budget // memory of unsent replies, without the free part of each connection
 	counted         counters
 	atReset         atomic.Pointer[NodeMetrics] // at the last CONFIG RESETSTAT, or nil
@@ -122,6 +123,9 @@ func New(cfg Config, backend Backend) (*Server, error) {
 	s.hot = hot.New(hot.Config{MaxBytes: cfg.MaxCopies, MaxValue: cfg.MaxValue}, backend)
 	s.runID, s.cursors = newRunID(), cursors.New(int(cfg.MaxReplies))
 	s.queries = budget.New(cfg.MaxReplies / 4)
+	if s.ahead = s.input; cfg.MaxAhead > cfg.MaxInput {
+		s.ahead = budget.New(cfg.MaxAhead)
+	}
 	s.Configure(nil)
 	var err error
 	s.table, s.unknown, err = newTable()

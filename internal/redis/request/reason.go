@@ -48,7 +48,7 @@ var reasons = [...]Reason{
 	Evicting >> reasonShift:          {"evicting", "the data or a keyspace is far beyond its maxmemory, and keys are being evicted"},
 	Expiring >> reasonShift:          {"expiring", "the data is beyond maxmemory, and expired keys are being deleted"},
 	DiskLow >> reasonShift:           {"disk_low", "the disk of its leader is almost full, and another replica is asked to lead"},
-	HeavyWrites >> reasonShift:       {"heavy_writes", "its leader is applying other large writes"},
+	HeavyWrites >> reasonShift:       {"heavy_writes", "its leader is applying other large writes, or has no memory for this one"},
 	BackupCut >> reasonShift:         {"backup", "it holds back writes while a backup fixes its moment"},
 	CoordinatorBehind >> reasonShift: {"coordinator_behind", "earlier commands across tablets have not ended"},
 	TabletUnavailable >> reasonShift: {"tablet_unavailable", "a tablet with one of the keys does not answer, or is evicting keys"},

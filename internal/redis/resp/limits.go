@@ -8,7 +8,7 @@ type Limits struct {
 	MaxArgs int
 	// MaxBulk is the maximum length of an argument in bytes; default 512 MiB.
 	MaxBulk int
-	// MaxCommand is the maximum total length of a command's arguments in bytes; default and minimum MaxBulk.
+	// MaxCommand is the maximum total length of a command's arguments in bytes; default MaxBulk.
 	MaxCommand int
 	// MaxPayload replaces MaxBulk for the payload of RESTORE, which may hold many values, if it is higher.
 	MaxPayload int
@@ -36,7 +36,9 @@ func (l Limits) withDefaults() Limits {
 	if l.MaxInline <= 0 {
 		l.MaxInline = 64 << 10
 	}
-	l.MaxCommand = max(l.MaxCommand, l.MaxBulk)
+	if l.MaxCommand <= 0 {
+		l.MaxCommand = l.MaxBulk
+	}
 	l.MaxSkip = max(l.MaxSkip, l.MaxBulk)
 	return l
 }
@@ -52,7 +54,8 @@ func (l Limits) Exceeded(c Command) string {
 	case c.Oversize > l.MaxBulk:
 		return fmt.Sprintf("ERR an argument of %d bytes is over the limit of %d bytes for a value (--max-value)", c.Oversize, l.MaxBulk)
 	}
-	return fmt.Sprintf("ERR a command of %d bytes is over the limit of %d bytes for all of its arguments (about twice --max-value)", c.total, l.MaxCommand)
+	return fmt.Sprintf("ERR a command of %d bytes is over the limit of %d bytes for all of its arguments (about twice --max-value, "+
+		"and at most a sixth of the machine's memory)", c.total, l.MaxCommand)
 }
 
 // ProtocolError is returned when the rest of a stream cannot be parsed. Redis answers with the same text after "ERR "

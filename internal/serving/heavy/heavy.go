@@ -48,9 +48,12 @@ type Writes struct {
 	Long statemachine.LongValues
 	// Behind reports whether the store is so far behind that long writes have to wait. It may be nil.
 	Behind func() bool
+	// Fits reports whether the node has memory now for writes with so many bytes of arguments. It may be nil.
+	Fits func(bytes int) bool
 
 	inFlight    map[writeKey]heavyWrite // heavy writes under way
 	bytes       int                     // their total cost
+	arguments   int                     // the bytes of their arguments
 	pausedUntil time.Duration           // end of the pause; no heavy write is proposed before
 	due         time.Duration           // when the next heavy write may be proposed while the store is behind
 }
@@ -64,8 +67,9 @@ type writeKey struct {
 }
 
 type heavyWrite struct {
-	cost  int           // estimated bytes that each replica writes
-	since time.Duration // when it was proposed
+	cost      int           // estimated bytes that each replica writes
+	arguments int           // their bytes
+	since     time.Duration // when it was proposed
 }
 
 // heavyWaiter wraps the waiter of a heavy write and ends its accounting.
@@ -91,7 +95,7 @@ func (w *heavyWaiter) end() {
 }
 
 // Propose proposes a write to a tablet that this node leads. It returns request.HeavyWrites if the write is heavy and the
-// budget of heavy writes is used up.
+// budget of heavy writes is used up, or if the node has no memory for the copies of its arguments.
 func (b *Writes) Propose(g *tablet.Group, r *tablet.Request, full tablet.Fullness) request.Outcome {
 	weight := b.Long.Weight(r.Commands, g.Format())
 	if weight <= lightWrite && len(b.inFlight) == 0 {
@@ -106,7 +110,11 @@ func (b *Writes) Propose(g *tablet.Group, r *tablet.Request, full tablet.Fullnes
 		return request.HeavyWrites
 	}
 	if !again {
-		b.begin(name, heavyWrite{weight, b.Node.Now})
+		arguments := argumentBytes(r.Commands)
+		if arguments > lightWrite && b.Fits != nil && !b.Fits(b.arguments+arguments) {
+			return request.HeavyWrites
+		}
+		b.begin(name, heavyWrite{weight, arguments, b.Node.Now})
 	}
 	r.Waiter = &heavyWaiter{r.Waiter, b, name}
 	o := g.Write(b.Node.Now, r, full)
@@ -114,6 +122,15 @@ func (b *Writes) Propose(g *tablet.Group, r *tablet.Request, full tablet.Fullnes
 		b.end(name)
 	}
 	return o
+}
+
+func argumentBytes(commands []request.Command) (n int) {
+	for i := range commands {
+		for _, arg := range commands[i].Args {
+			n += len(arg)
+		}
+	}
+	return n
 }
 
 // Burdened reports whether a heavy write is under way.
@@ -142,9 +159,11 @@ func (b *Writes) begin(name writeKey, w heavyWrite) {
 	b.inFlight[name] = w
 	b.due = w.since + min(time.Duration(w.cost)*time.Second/BehindRate, longestBehind)
 	b.bytes += w.cost
+	b.arguments += w.arguments
 }
 
 func (b *Writes) end(name writeKey) {
 	b.bytes -= b.inFlight[name].cost
+	b.arguments -= b.inFlight[name].arguments
 	delete(b.inFlight, name)
 }
