@@ -2,6 +2,7 @@ package authority
 
 import (
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -18,14 +19,19 @@ type Clients struct {
 
 	reading sync.Mutex // held while the file is read, which may take long
 	readAt  time.Time
-	text    string // of pool
+	bundle  Bundle
 	problem string // the latest error that was logged
 }
 
 // NewClients returns the authorities in a PEM file, or an error if it has none. now is the wall clock.
 func NewClients(file string, now func() time.Time, log *slog.Logger) (*Clients, error) {
 	c := &Clients{file: file, now: now, log: log}
-	return c, c.read()
+	err := c.read()
+	if c.bundle.Pool == nil {
+		return nil, err
+	}
+	c.report(err)
+	return c, nil
 }
 
 // Pool returns the authorities for a handshake. It reads the file again if that is due, and keeps the earlier ones if that fails.
@@ -37,27 +43,38 @@ func (c *Clients) Pool() *x509.CertPool {
 	if c.now().Sub(c.readAt).Abs() < readEvery {
 		return c.pool.Load()
 	}
-	if err := c.read(); err == nil {
+	c.report(c.read())
+	return c.pool.Load()
+}
+
+// report logs an error of read, unless it was the latest one.
+func (c *Clients) report(err error) {
+	switch {
+	case err == nil:
 		c.problem = ""
-	} else if err.Error() != c.problem {
+	case err.Error() == c.problem:
+	case errors.Is(err, c.bundle.damage):
+		c.problem = err.Error()
+		c.log.Warn("only the intact authorities of clients are in use", "error", c.problem)
+	default:
 		c.problem = err.Error()
 		c.log.Warn("the earlier authorities of clients stay in use", "error", c.problem)
 	}
-	return c.pool.Load()
 }
 
 func (c *Clients) read() error {
 	c.readAt = c.now()
 	text, err := readFile("--tls-client-ca", c.file)
-	if err != nil || c.text != "" && string(text) == c.text {
+	if err != nil {
 		return err
 	}
-	pool := x509.NewCertPool()
-	if !pool.AppendCertsFromPEM(text) {
-		return fmt.Errorf("--tls-client-ca %s: want the certificates of authorities, in the PEM format", c.file)
+	changed, err := c.bundle.Adopt(text)
+	if changed {
+		c.pool.Store(c.bundle.Pool)
+		c.log.Info("read the authorities of clients", "file", c.file)
 	}
-	c.text = string(text)
-	c.pool.Store(pool)
-	c.log.Info("read the authorities of clients", "file", c.file)
+	if err != nil {
+		return fmt.Errorf("--tls-client-ca %s: %w", c.file, err)
+	}
 	return nil
 }

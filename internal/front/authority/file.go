@@ -1,8 +1,6 @@
 package authority
 
 import (
-	"crypto/x509"
-	"encoding/pem"
 	"fmt"
 	"path/filepath"
 
@@ -30,12 +28,13 @@ func Read(dir string) (admin.Authorities, error) {
 	if err != nil {
 		return admin.Authorities{}, err
 	}
+	all, err := parseBundle(text)
+	if err != nil {
+		return admin.Authorities{}, fmt.Errorf("%s: %w", path, err)
+	}
 	var found []admin.Authority
-	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
-		if _, err := x509.ParseCertificate(block.Bytes); err != nil {
-			return admin.Authorities{}, fmt.Errorf("%s: %w", path, err)
-		}
-		found = append(found, Describe(&registry.Authority{Certificate: block.Bytes}))
+	for _, c := range all {
+		found = append(found, Describe(&registry.Authority{Certificate: c.Raw}))
 	}
 	switch len(found) {
 	case 1:

@@ -52,6 +52,7 @@ type Keeper struct {
 	mu        sync.Mutex
 	authority *registry.Authority // guarded by mu
 	current   *tls.Certificate    // guarded by mu; nil if one has to be issued
+	damaged   bool                // guarded by mu: the file of current has a damaged block
 	since     time.Time           // guarded by mu: when current was issued, or when the files were last read
 }
 
@@ -179,6 +180,14 @@ func (k *Keeper) read() error {
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	_, damage := parseBundle(certificate)
+	if damage != nil {
+		damage = fmt.Errorf("--tls-cert %s: %w", k.cfg.CertFile, damage)
+		if k.current != nil && !k.damaged {
+			return damage
+		}
+		k.cfg.Log.Warn("clients with TLS may refuse this node", "error", damage.Error())
+	}
 	if now := k.cfg.Now(); now.After(pair.Leaf.NotAfter) {
 		expired := fmt.Errorf("--tls-cert %s has expired on %s", k.cfg.CertFile, pair.Leaf.NotAfter.Format(time.RFC3339))
 		if k.current != nil {
@@ -186,7 +195,7 @@ func (k *Keeper) read() error {
 		}
 		k.cfg.Log.Warn("clients with TLS will refuse this node", "error", expired.Error()) // the cluster needs the node all the same
 	}
-	k.current = &pair
+	k.current, k.damaged = &pair, damage != nil
 	k.cfg.Log.Info("read the certificate for TLS", "file", k.cfg.CertFile, "fingerprint", fingerprint(pair.Certificate[0]), "end", pair.Leaf.NotAfter)
 	return nil
 }

@@ -125,6 +125,7 @@ func TestBadFilesLeaveTheOldCertificateInUse(t *testing.T) {
 		{second[:100], secondKey, "first", "failed to find any PEM data"},
 		{make([]byte, maxFile+1), secondKey, "first", "at most 1 MiB"},
 		{expired, expiredKey, "first", "has expired"},
+		{append(bytes.Clone(second), first[:100]...), secondKey, "first", "is damaged"},
 		{second, secondKey, "second", "read the certificate"},
 	} {
 		log.Reset()
