@@ -27,6 +27,7 @@ type target struct {
 	database int          // see databaseFlag
 	source   string       // "--addr" or nodeVariable
 	settings string       // the node's YAML file, if the address is from there
+	plain    bool         // see keepsPlain
 }
 
 // targetFlags adds the flags for talking to a node to cmd.
@@ -50,18 +51,26 @@ func (a *app) targetFlags(cmd *cobra.Command) *target {
 		if t.source == nodeVariable {
 			t.yieldToFlags(cmd)
 		}
+		ownURL := t.source != nodeVariable && t.settings == "" && strings.Contains(t.addr, ":/")
 		t.addr = t.url.Addr
+		user, password := a.variable("QUORD_USER"), a.variable("QUORD_PASSWORD")
+		if ownURL && t.url.Password != "" {
+			user = ""
+		}
+		if t.plain = ownURL && a.keepsPlain(cmd, t); t.plain { // the password of the variables is meant for TLS
+			user, password, t.url.PasswordAdvice = "", "", plainAdvice
+		}
 		if t.user != "" && t.url.User != "" && t.user != t.url.User {
 			return usagef("--addr and --user have different users: want one")
 		}
-		t.url.User = cmp.Or(t.user, t.url.User, a.variable("QUORD_USER"))
+		t.url.User = cmp.Or(t.user, t.url.User, user)
 		switch given := cmd.Flags().Changed("password"); {
 		case given && t.url.Password != "" && t.url.Password != t.password:
 			return usagef("--addr and --password have different passwords: want one")
 		case t.url.Password != "":
 			t.password = t.url.Password
 		case !given:
-			t.password = a.variable("QUORD_PASSWORD")
+			t.password = password
 		}
 		return nil
 	}

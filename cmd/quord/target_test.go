@@ -1,9 +1,16 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/quorddb/quord/internal/front/authority"
 )
 
 // The daily backup of the packages must find a node that no longer listens on loopback.
@@ -28,5 +35,43 @@ func TestAddrMayNameTheSettingsOfANode(t *testing.T) {
 	}
 	if login, _, err := new(app).parseAddress("redis://:secret@db.yaml"); err != nil || login.Addr != "db.yaml:6379" {
 		t.Errorf("a URL gives %q and %v", login.Addr, err)
+	}
+}
+
+// An operator with the variables of a cluster could not copy it back to a Redis, or would send the cluster's password without TLS.
+func TestAURLOverridesTheVariables(t *testing.T) {
+	ca, err := authority.New("test", time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	file := filepath.Join(t.TempDir(), "ca.pem")
+	if err := os.WriteFile(file, []byte(authority.Describe(ca).Certificate), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct{ variables, flags, want string }{
+		{"", "--addr redis://:own@host", "false :own"},
+		{"", "--addr redis://host/3", "false ada:secret"},
+		{"", "--addr redis://bob@host", "false bob:secret"},
+		{"", "--addr redis://:own@host --user bob", "false bob:own"},
+		{"QUORD_CACERT=FILE", "--addr redis://:own@host", "false :own"},
+		{"QUORD_CACERT=FILE", "--addr redis://host", "false :"},
+		{"QUORD_CACERT=FILE", "--addr unix:///redis.sock", "false :"},
+		{"QUORD_CLIENT_CERT=FILE", "--addr redis://:own@host", "false :own"},
+		{"QUORD_CACERT=FILE", "--addr redis://host --tls", "true ada:secret"},
+		{"QUORD_CACERT=FILE", "--addr redis://host --cacert FILE", "true ada:secret"},
+		{"QUORD_CACERT=FILE", "--addr rediss://host", "true ada:secret"},
+		{"QUORD_CACERT=FILE", "--addr host", "true ada:secret"},
+		{"QUORD_CACERT=FILE QUORD_NODE=redis://:own@host", "", "true ada:own"},
+	} {
+		words := func(text string) []string { return strings.Fields(strings.ReplaceAll(text, "FILE", file)) }
+		a, cmd := app{environ: words("QUORD_USER=ada QUORD_PASSWORD=secret " + c.variables)}, new(cobra.Command)
+		target := a.targetFlags(cmd)
+		if err = cmd.ParseFlags(words(c.flags)); err == nil {
+			err = cmd.PreRunE(cmd, nil)
+		}
+		l := target.login(3)
+		if got := fmt.Sprintf("%t %s:%s", l.TLS != nil, l.User, l.Password); err != nil || got != c.want {
+			t.Errorf("%s %s: TLS and the login are %q, %v; want %q", c.variables, c.flags, got, err, c.want)
+		}
 	}
 }

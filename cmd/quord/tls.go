@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -24,6 +25,9 @@ func (a *app) tlsFlags(cmd *cobra.Command, t *target) {
 	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {
 		if err := checkTarget(cmd, args); err != nil {
 			return err
+		}
+		if t.plain {
+			return nil
 		}
 		if !enabled && cmd.Flags().Changed("tls") {
 			if cacert != "" || t.url.TLS != nil {
@@ -47,6 +51,16 @@ func (a *app) tlsFlags(cmd *cobra.Command, t *target) {
 	a.certificateFlags(cmd, t)
 }
 
+// plainAdvice is the client.Login.PasswordAdvice for a target that keepsPlain.
+const plainAdvice = "write it into the URL, or write rediss://; beside QUORD_CACERT or QUORD_CLIENT_CERT, QUORD_PASSWORD is sent only with TLS"
+
+// keepsPlain reports whether the URL of --addr turns off the TLS that only variables ask for. It then names another server than they do, such
+// as a Redis.
+func (a *app) keepsPlain(cmd *cobra.Command, t *target) bool {
+	return t.url.TLS == nil && !slices.ContainsFunc([]string{"tls", "cacert", "client-cert", "client-key"}, cmd.Flags().Changed) &&
+		a.variable("QUORD_CACERT")+a.variable("QUORD_CLIENT_CERT") != ""
+}
+
 // certificateFlags adds --client-cert and --client-key to a subcommand that has --tls.
 func (a *app) certificateFlags(cmd *cobra.Command, t *target) {
 	var cert, key string
@@ -64,7 +78,7 @@ func (a *app) certificateFlags(cmd *cobra.Command, t *target) {
 			return usagef("--tls=false: want neither --client-cert nor --client-key")
 		case given && inURL:
 			return usagef("--addr and --client-cert both name a certificate: want one")
-		case plain || inURL:
+		case plain || inURL || t.plain:
 			return nil
 		case cert == "": // the variable's key belongs to its certificate
 			cert, key = a.variable("QUORD_CLIENT_CERT"), cmp.Or(key, a.variable("QUORD_CLIENT_KEY"))

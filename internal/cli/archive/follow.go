@@ -188,7 +188,7 @@ func (f *follower) read(ctx context.Context) error {
 	defer cancel()
 	value, err := f.ask(limited)
 	if err != nil && limited.Err() != nil {
-		return fmt.Errorf("no node has given any within %v; `quord status` names the tablets without a majority", readTimeout)
+		return f.cluster.Blame(fmt.Errorf("no node has given any within %v; `quord status` names the tablets without a majority", readTimeout))
 	}
 	if err != nil {
 		return err

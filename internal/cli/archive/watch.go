@@ -114,7 +114,7 @@ func (w *watch) run(ctx context.Context, c *target.Quord, log io.Writer) {
 			}
 		}
 		if err != nil && limited.Err() != nil { // the calls would say that they were interrupted
-			err = fmt.Errorf("no node has answered within %s", readTimeout)
+			err = c.Blame(fmt.Errorf("no node has answered within %s", readTimeout))
 		}
 		cancel()
 		if err != nil && ctx.Err() == nil {

@@ -67,7 +67,7 @@ func ParseURL(text string) (l Login, named bool, err error) {
 	case "rediss", "valkeys":
 		l.Addr = net.JoinHostPort(host, cmp.Or(u.Port(), defaultPort))
 		allowed = append(allowed, "cacert", "cert", "key", "sni", "skip_verify")
-		if l.TLS, err = tlsConfig(host, options); err != nil {
+		if err := l.useOptions(host, options); err != nil {
 			return Login{}, false, err
 		}
 	case "unix":
@@ -92,22 +92,19 @@ func ParseURL(text string) (l Login, named bool, err error) {
 	return l, database != "", nil
 }
 
-// tlsConfig returns the configuration that the options of a URL describe. It reads their files.
-func tlsConfig(host string, options url.Values) (*tls.Config, error) {
-	c := &tls.Config{ServerName: cmp.Or(options.Get("sni"), host), MinVersion: tls.VersionTLS12}
-	c.InsecureSkipVerify = options.Get("skip_verify") == "true" || options.Get("skip_verify") == "1"
+// useOptions makes the login use TLS as the options of a URL describe. It reads their files.
+func (l *Login) useOptions(host string, options url.Values) error {
+	l.TLS = &tls.Config{ServerName: cmp.Or(options.Get("sni"), host), MinVersion: tls.VersionTLS12}
+	l.TLS.InsecureSkipVerify = options.Get("skip_verify") == "true" || options.Get("skip_verify") == "1"
 	if options.Has("cacert") {
-		var err error
-		if c.RootCAs, err = readAuthorities(options.Get("cacert")); err != nil {
-			return nil, err
+		if err := l.trust(options.Get("cacert")); err != nil {
+			return err
 		}
 	}
 	if options.Has("cert") || options.Has("key") {
-		own, err := ownCertificate(options.Get("cert"), cmp.Or(options.Get("key"), options.Get("cert")))
-		if err != nil {
-			return nil, fmt.Errorf("cert and key: %w", err)
+		if err := l.UseCertificate(options.Get("cert"), options.Get("key")); err != nil {
+			return fmt.Errorf("cert and key: %w", err)
 		}
-		c.GetClientCertificate = own
 	}
-	return c, nil
+	return nil
 }

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -156,9 +157,9 @@ func (c *Client) Explain(ctx context.Context, err error) error {
 		case strings.HasPrefix(text, "NOAUTH") && c.Foreign:
 			return fmt.Errorf("%s asks for a password: give it as in redis://:PASSWORD@host:port (%w)", c.Addr, answer)
 		case strings.HasPrefix(text, "NOAUTH"):
-			return fmt.Errorf("%s asks for a password: give --password or QUORD_PASSWORD (%w)", c.Addr, answer)
+			return fmt.Errorf("%s asks for a password: %s (%w)", c.Addr, cmp.Or(c.PasswordAdvice, "give --password or QUORD_PASSWORD"), answer)
 		case strings.HasPrefix(text, "DENIED this node requires TLS") && !c.Foreign:
-			return refused{fmt.Errorf("%s %w: give --cacert with the output of `quord ca` on a node, or --tls", c.Addr, errRequiresTLS)}
+			return refused{fmt.Errorf("%s %w: give --cacert with the output of `quord ca` on a node, or --tls, or write rediss:// in a URL", c.Addr, errRequiresTLS)}
 		case strings.HasPrefix(text, "WRONGPASS"):
 			return fmt.Errorf("%s refuses the password (%w)", c.Addr, answer)
 		case strings.HasPrefix(text, "TRYAGAIN"):
@@ -172,15 +173,20 @@ func (c *Client) Explain(ctx context.Context, err error) error {
 	var dns *net.DNSError
 	var certificate *tls.CertificateVerificationError
 	switch {
-	case errors.As(err, &certificate) && !c.Foreign:
-		return fmt.Errorf("the certificate of %s is not accepted: %w%s", c.Addr, certificate.Err, nodeCertificateAdvice(certificate.Err))
-	case errors.As(err, &op) && op.Op == "remote error" && !c.Foreign:
-		return fmt.Errorf("%s refuses the connection: %w; its log says why. A cluster has no certificates of its own before `quord set format 2`. "+
-			"A node with --tls-client-ca needs --client-cert from one of these authorities", c.Addr, op.Err)
 	case errors.As(err, &certificate):
-		return fmt.Errorf("the certificate of %s is not accepted: %w; for a private CA, add ?cacert=FILE to the URL", c.Addr, certificate.Err)
+		advice := nodeCertificateAdvice(certificate.Err)
+		if problem := c.authorities.problem(); problem != nil {
+			advice = "; " + problem.Error()
+		} else if c.Foreign {
+			advice = "; for a private CA, add ?cacert=FILE to the URL"
+		}
+		return refusedCertificate{fmt.Errorf("the certificate of %s is not accepted: %w%s", c.Addr, certificate.Err, advice)}
+	case errors.As(err, &op) && op.Op == "remote error" && !c.Foreign:
+		return refusedCertificate{fmt.Errorf("%s refuses the connection: %w; its log says why. "+
+			"A cluster has no certificates of its own before `quord set format 2`. "+
+			"A node with --tls-client-ca needs --client-cert from one of these authorities", c.Addr, op.Err)}
 	case errors.As(err, &op) && op.Op == "remote error":
-		return fmt.Errorf("%s refuses the connection: %w; %s", c.Addr, op.Err, certificateAdvice)
+		return refusedCertificate{fmt.Errorf("%s refuses the connection: %w; %s", c.Addr, op.Err, certificateAdvice)}
 	case errors.Is(err, errHandshake):
 		return unreachable{fmt.Sprintf("%s: %v; for a server without TLS, write redis://", c.Addr, err)}
 	case errors.As(err, &op) && op.Op == "dial" && c.Foreign && !errors.As(err, &dns):

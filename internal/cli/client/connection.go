@@ -35,7 +35,11 @@ type Login struct {
 	// Through, if set, returns the connections to a node in this process. Addr then only names it in errors.
 	Through func() net.Conn
 
-	firstTLS *tls.Config // TLS of the first server, after At
+	// PasswordAdvice replaces the usual advice for a server that asks for a password, unless it is empty.
+	PasswordAdvice string
+
+	firstTLS    *tls.Config  // TLS of the first server, after At
+	authorities *authorities // the file of TLS.RootCAs, or nil
 }
 
 // Greeting is a command that prepares a connection.
@@ -80,7 +84,7 @@ func (l *Login) Dial(ctx context.Context) (net.Conn, error) {
 	if err != nil || l.TLS == nil {
 		return nc, err
 	}
-	return handshake(ctx, nc, l.TLS)
+	return handshake(ctx, nc, l.presentTLS())
 }
 
 // Connect connects to the server and logs in.

@@ -5,9 +5,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
-	"fmt"
 	"net"
-	"os"
 )
 
 // UseTLS makes the login use TLS, if it does not yet. cacert names a file with the authorities to trust; "" means the system's.
@@ -17,21 +15,28 @@ func (l *Login) UseTLS(cacert string) (err error) {
 		l.TLS = &tls.Config{ServerName: cmp.Or(host, "localhost"), MinVersion: tls.VersionTLS12}
 	}
 	if cacert != "" {
-		l.TLS.RootCAs, err = readAuthorities(cacert)
+		err = l.trust(cacert)
 	}
 	return err
 }
 
-func readAuthorities(file string) (*x509.CertPool, error) {
-	text, err := os.ReadFile(file)
-	if err != nil {
-		return nil, fmt.Errorf("cacert: %w", err)
+// trust makes the login, which has TLS, trust the authorities in a file.
+func (l *Login) trust(file string) error {
+	l.authorities = &authorities{file: file}
+	if l.TLS.RootCAs = l.authorities.read(); l.TLS.RootCAs == nil {
+		return l.authorities.problem()
 	}
-	pool := x509.NewCertPool()
-	if !pool.AppendCertsFromPEM(text) {
-		return nil, fmt.Errorf("cacert: %s has no certificate in the PEM format", file)
+	return nil
+}
+
+// presentTLS returns the configuration for a new connection.
+func (l *Login) presentTLS() *tls.Config {
+	if l.authorities == nil {
+		return l.TLS
 	}
-	return pool, nil
+	config := l.TLS.Clone()
+	config.RootCAs = l.authorities.read()
+	return config
 }
 
 // At returns the same login at another server of the deployment, such as the master that a Sentinel names. The certificate of that
@@ -50,7 +55,9 @@ func (l Login) At(addr string) Login {
 		l.TLS.ServerName = host
 	case !first.InsecureSkipVerify:
 		l.TLS.InsecureSkipVerify = true // only to replace the check of a single name
-		l.TLS.VerifyConnection = func(s tls.ConnectionState) error { return verify(s.PeerCertificates, first, host) }
+		l.TLS.VerifyConnection = func(s tls.ConnectionState) error {
+			return verify(s.PeerCertificates, (&Login{TLS: first, authorities: l.authorities}).presentTLS(), host)
+		}
 	}
 	return l
 }
@@ -88,6 +95,15 @@ func LacksAuthority(err error) bool {
 	_, unknown := errors.AsType[x509.UnknownAuthorityError](err)
 	return unknown || errors.Is(err, errRequiresTLS)
 }
+
+// refusedCertificate is an error that matches ErrCertificate.
+type refusedCertificate struct{ error }
+
+func (e refusedCertificate) Unwrap() error        { return e.error }
+func (e refusedCertificate) Is(target error) bool { return target == ErrCertificate }
+
+// ErrCertificate matches the errors with which one side of a connection refuses the certificate of the other.
+var ErrCertificate = errors.New("a certificate is refused")
 
 // UseCertificate makes the login use TLS with a client certificate. keyFile may be "" if certFile has the key too.
 func (l *Login) UseCertificate(certFile, keyFile string) (err error) {

@@ -72,9 +72,8 @@ func (h host) do(ctx context.Context, command ...any) (any, error) {
 }
 
 // errSilent is the error after recordTimeout.
-type errSilent struct{}
+type errSilent struct{ error }
 
-func (errSilent) Error() string       { return fmt.Sprintf("no node has answered within %v", recordTimeout) }
 func (errSilent) Is(other error) bool { return other == client.ErrUnreachable }
 
 // askRegistry calls fn, which reads or changes the registry.
@@ -87,7 +86,7 @@ func (h host) askRegistry(fn func(context.Context) error) error {
 	err := fn(limited)
 	if err != nil && limited.Err() != nil && h.ctx.Err() == nil { // the call would say that it was interrupted
 		h.cluster.Next()
-		return errSilent{}
+		return errSilent{h.cluster.Blame(fmt.Errorf("no node has answered within %v", recordTimeout))}
 	}
 	return err
 }

@@ -1,8 +1,10 @@
 package target
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -20,11 +22,12 @@ type Quord struct {
 	// Patience is how long a command is tried again. Default: a minute.
 	Patience time.Duration
 
-	login  client.Login
-	id     string
-	client *client.Client // nil until the next command connects
-	fence  fence
-	check  func(admin.Backups) error // see BeginIf
+	login   client.Login
+	id      string
+	client  *client.Client // nil until the next command connects
+	fence   fence
+	check   func(admin.Backups) error // see BeginIf
+	refusal error                     // see Blame
 
 	addrs []string // the present node first
 	// named is the address that the user gave, and learned the time at which addrs got those of the members.
@@ -51,6 +54,9 @@ func (q *Quord) dial(ctx context.Context) (ring admin.Ring, err error) {
 	q.login.Greetings = q.fence.mark
 	q.client = client.New(q.login, replyTimeout)
 	err = q.client.Ask(ctx, &ring, "QUORD.RING")
+	if err == nil || errors.Is(err, client.ErrCertificate) {
+		q.refusal = err
+	}
 	if err == nil && q.id != "" && ring.Cluster != q.id {
 		err = fmt.Errorf("%s belongs to another cluster", q.addrs[0])
 	}
@@ -88,6 +94,9 @@ func (q *Quord) renew(ctx context.Context) error {
 type declined struct{ error }
 
 func (e declined) Unwrap() error { return e.error }
+
+// Blame returns the cause of a silence of all nodes: the latest refusal of a certificate since the last connection, or else otherwise.
+func (q *Quord) Blame(otherwise error) error { return cmp.Or(q.refusal, otherwise) }
 
 // ID returns the id of the cluster.
 func (q *Quord) ID() string { return q.id }
@@ -147,7 +156,7 @@ func (q *Quord) Try(ctx context.Context, fn func(*client.Client) error) error {
 		return q.fence.doubt
 	}
 	failed := false
-	return Retry(ctx, q.Patience, func() (again bool, err error) {
+	err := Retry(ctx, q.Patience, func() (again bool, err error) {
 		if failed {
 			q.Next()
 		}
@@ -164,6 +173,10 @@ func (q *Quord) Try(ctx context.Context, fn func(*client.Client) error) error {
 		}
 		return again, err
 	})
+	if q.refusal != nil && IsLost(err) { // the last node that was tried is down, and another one is up
+		return fmt.Errorf("%w; before that, %w", err, q.refusal)
+	}
+	return err
 }
 
 // Do executes a command that may be repeated.
