@@ -2,6 +2,7 @@ package node
 
 import (
 	"errors"
+	"fmt"
 	"net"
 	"sync"
 
@@ -105,8 +106,17 @@ func (h *sentinelHost) stop() {
 // serving returns nil if clients should use this node now, or the reason why not.
 func (n *Node) serving() error { return n.fitForClients((*core.Core).Serving) }
 
-// leading is like serving, but the node must also lead a tablet.
-func (n *Node) leading() error { return n.fitForClients((*core.Core).Leading) }
+// leading is like serving, but the node must also lead a tablet. Half of its connections must be free, for those that a load balancer sends
+// before its next check.
+func (n *Node) leading() error {
+	if err := n.fitForClients((*core.Core).Leading); err != nil {
+		return err
+	}
+	if m := n.server.Load().Metrics(); 2*m.Connections > m.MaxConnections {
+		return fmt.Errorf("it leads, but has %d of its %d connections (--max-clients)", m.Connections, m.MaxConnections)
+	}
+	return nil
+}
 
 // fitForClients returns the result of a check of the core, unless the node does not listen or its disk hangs.
 func (n *Node) fitForClients(check func(*core.Core) error) error {

@@ -158,7 +158,7 @@ func (a *application) count(t *testing.T, client *redis.Client) {
 
 // startHAProxy runs HAProxy with deploy/haproxy.cfg for three nodes with one tablet, until the test ends. It returns its address, once
 // HAProxy knows the leader.
-func startHAProxy(t *testing.T, nodes []*cluster.Node) string {
+func startHAProxy(t *testing.T, nodes []*cluster.Node, env ...string) string {
 	t.Helper()
 	shipped, err := os.ReadFile("../../deploy/haproxy.cfg")
 	must(t, err)
@@ -176,7 +176,7 @@ func startHAProxy(t *testing.T, nodes []*cluster.Node) string {
 	file := filepath.Join(t.TempDir(), "haproxy.cfg")
 	must(t, os.WriteFile(file, []byte(text), 0o644))
 	proxy := &application{name: "haproxy"}
-	proxy.run(t, exec.Command("/usr/sbin/haproxy", "-db", "-f", file))
+	proxy.run(t, exec.Command("/usr/sbin/haproxy", "-db", "-f", file), env...)
 	said := func() string {
 		proxy.mu.Lock()
 		defer proxy.mu.Unlock()

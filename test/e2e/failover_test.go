@@ -152,7 +152,7 @@ func (f *failoverCluster) survive(t *testing.T, libraries []applicationKind, fau
 	for _, l := range libraries {
 		bySentinel, byProxy := &application{name: l.name + " by Sentinel"}, &application{name: l.name + " through HAProxy"}
 		l.start(t, bySentinel, f.sentinels())
-		l.start(t, byProxy, []string{startHAProxy(t, f.Nodes)})
+		l.start(t, byProxy, []string{startHAProxy(t, f.Nodes, preferLeader)})
 		bySentinel.await(t, time.Time{})
 		byProxy.await(t, time.Time{})
 		all = append(all, bySentinel, byProxy)

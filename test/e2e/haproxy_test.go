@@ -3,6 +3,7 @@ package e2e
 import (
 	"fmt"
 	"net/http"
+	"sync"
 	"testing"
 	"time"
 
@@ -10,14 +11,51 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// Through HAProxy, new connections reach the leader of the only tablet, as Nchan needs for its two. They outlive its leadership, and
-// spread once several nodes lead.
+// preferLeader is the variable with which deploy/haproxy.cfg sends new connections to the only leader.
+const preferLeader = "PREFER_LEADER=yes"
+
+// Clients would be refused at a full leader, while the other nodes are empty.
+func TestHAProxyUsesTheRoomOfAllNodes(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, cluster.Config{Tablets: 1, Flags: []string{"--max-clients", "100"}})
+	ctx := within(t, 3*time.Minute, "the test")
+	burst := func(addr string, connections int) (reached map[string]int) {
+		var mu sync.Mutex
+		var clients sync.WaitGroup
+		reached = map[string]int{}
+		for range connections {
+			db := redis.NewClient(&redis.Options{Addr: addr, PoolSize: 1, MaxRetries: -1, DialTimeout: time.Minute, ReadTimeout: time.Minute})
+			t.Cleanup(func() { db.Close() })
+			clients.Go(func() {
+				node := "refused"
+				if connection, err := db.ClientInfo(ctx).Result(); err == nil {
+					node = connection.LAddr
+				}
+				mu.Lock()
+				defer mu.Unlock()
+				reached[node]++
+			})
+		}
+		clients.Wait()
+		return reached
+	}
+	if reached := burst(startHAProxy(t, c.Nodes), 180); reached["refused"] > 0 {
+		t.Errorf("the connections have reached %v", reached)
+	}
+	for _, n := range c.Nodes { // with more than half of its connections, the leader asks for no further ones
+		burst(n.Addr, 51)
+		awaitPage(t, n, "/leadingz", http.StatusServiceUnavailable)
+	}
+}
+
+// On request, new connections through HAProxy reach the leader of the only tablet. They outlive its leadership, and spread once several
+// nodes lead.
 func TestHAProxyFindsTheLeader(t *testing.T) {
 	t.Parallel()
 	f := newFailoverCluster(t)
 	ctx := within(t, 3*time.Minute, "the test")
 	awaitPage(t, f.victim, "/leadingz", http.StatusOK)
-	addr := startHAProxy(t, f.Nodes)
+	addr := startHAProxy(t, f.Nodes, preferLeader)
 	connect := func() (c *redis.Client, connection *redis.ClientInfo) {
 		c = redis.NewClient(&redis.Options{Addr: addr, Password: applicationPassword, PoolSize: 1, MaxRetries: -1})
 		connection, err := c.ClientInfo(ctx).Result()
