@@ -30,6 +30,7 @@ const (
 func (a *app) probe() *cobra.Command {
 	var addr string
 	var p patience
+	var end bool
 	cmd := &cobra.Command{
 		Use:   "probe CHECK",
 		Short: "Ask a node for healthz, readyz, servingz, leadingz or expendable; exit code 0 means yes",
@@ -65,12 +66,22 @@ func (a *app) probe() *cobra.Command {
 			return usagef("--while-resolves extends a wait: want --wait too")
 		case p.until != "" && p.wait == 0:
 			return usagef("--until-gone shortens a wait: want --wait too")
+		case end && (check != "expendable" || p.wait > 0):
+			return usagef("--end-wait: want the check expendable, and no --wait")
+		case end:
+			return a.endWait(t.asJSON)
+		}
+		ctx := cmd.Context()
+		if check == "expendable" && p.wait > 0 {
+			var stop func()
+			ctx, stop = a.untilEndWait(ctx)
+			defer stop()
 		}
 		if !direct && t.source == nodeVariable {
 			fmt.Fprintf(a.err, "quord: asking %s\n", t.described())
 		}
 		known := direct || t.source != nodeVariable && !cmd.Flags().Changed("addr")
-		answer, err := awaitYes(cmd.Context(), p, func(ctx context.Context) (_ string, err error) {
+		answer, err := awaitYes(ctx, p, func(ctx context.Context) (_ string, err error) {
 			if !known {
 				if addr, err = t.httpAddr(ctx); err != nil {
 					return "", err
@@ -80,6 +91,8 @@ func (a *app) probe() *cobra.Command {
 			return askPage(ctx, "http://"+addr+"/"+check)
 		})
 		switch {
+		case err != nil && errors.Is(context.Cause(ctx), errWaitEnded):
+			return errWaitEnded
 		case err != nil:
 			return err
 		case t.asJSON:
@@ -92,6 +105,7 @@ func (a *app) probe() *cobra.Command {
 	cmd.Flags().DurationVar(&p.wait, "wait", 0, "how long to ask again after a no")
 	cmd.Flags().StringVar(&p.name, "while-resolves", "", "--wait begins anew after each no while this `host` has addresses, such as a Service of other pods")
 	cmd.Flags().StringVar(&p.until, "until-gone", "", "--wait ends early if this `host` no longer exists, such as a Service that was uninstalled")
+	cmd.Flags().BoolVar(&end, "end-wait", false, "ask no node, but make this user's waiting \"probe expendable\" on this machine give up, such as the hook of a pod")
 	config.AcceptDays(cmd.Flags())
 	return cmd
 }

@@ -2,9 +2,11 @@ package main
 
 import (
 	"bytes"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 )
@@ -42,17 +44,46 @@ func TestProbe(t *testing.T) {
 		{"healthz --wait 1d --while-resolves localhost --until-gone no..name", exitFailed, "no..name no longer exists, so the wait ends: no\n"},
 		{"readyz --wait 1d --until-gone no..name", exitDone, "yes\n"},
 		{"healthz --until-gone localhost", exitUsage, "want --wait too"},
+		{"expendable --end-wait", exitFailed, "is waiting here"},
+		{"readyz --end-wait", exitUsage, "want the check expendable"},
 		{"metrics", exitUsage, "allowed are healthz readyz servingz leadingz expendable"},
 		{"readyz --wait -1s", exitUsage, "--wait"},
 		{"readyz --http-addr 7379", exitUsage, "want host:port"},
 	} {
 		lags.Store(int32(3 * strings.Count(c.args, "--while-resolves")))
 		var out bytes.Buffer
-		a := app{out: &out, err: &out}
+		a := app{out: &out, err: &out, environ: []string{"TMPDIR=" + t.TempDir()}}
 		code := a.run(append([]string{"probe", "--http-addr", node.Listener.Addr().String()}, strings.Fields(c.args)...))
 		if code != c.code || !strings.Contains(out.String(), c.says) {
 			t.Errorf("%s: exit code %d and %q, want %d and %q", c.args, code, &out, c.code, c.says)
 		}
+	}
+}
+
+// An operator could not stop a pod whose hook waits, for up to a day.
+func TestAnotherProbeEndsTheWait(t *testing.T) {
+	asked := make(chan struct{})
+	note := sync.OnceFunc(func() { close(asked) })
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		note()
+		http.Error(w, "not expendable", http.StatusServiceUnavailable)
+	}))
+	defer node.Close()
+	environ := []string{"TMPDIR=" + t.TempDir()}
+	probe := func(flags ...string) string {
+		var out bytes.Buffer
+		a := app{out: &out, err: &out, environ: environ}
+		code := a.run(append([]string{"probe", "expendable", "--http-addr", node.Listener.Addr().String()}, flags...))
+		return fmt.Sprint(code, " ", &out)
+	}
+	hook := make(chan string)
+	go func() { hook <- probe("--wait", "1m", "--while-resolves", "localhost") }()
+	<-asked
+	if said := probe("--end-wait"); said != "0 the waiting probe gives up\n" {
+		t.Fatalf("--end-wait: %q", said)
+	}
+	if said := <-hook; said != fmt.Sprintln("1 quord:", errWaitEnded) {
+		t.Errorf("the waiting probe: %q", said)
 	}
 }
 
