@@ -6,8 +6,12 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/quorddb/quord/internal/redis/eval"
+	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/replica/tabletime"
+	"github.com/quorddb/quord/internal/replica/txn"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
@@ -51,6 +55,22 @@ func (c *Core) observeClocks(p *tabletState) (again time.Duration) {
 		return c.now.Mono + observeAgain
 	}
 	return tablet.Never
+}
+
+// awaitsTime updates the time of a tablet led here, which may be outdated after a quiescent period or an election. It reports whether
+// commands must wait until the time is confirmed. The registry never waits. Neither does `quord set time now`, nor the end of a
+// transaction, whose locks would hold that up.
+func (c *Core) awaitsTime(p *tabletState, commands []request.Command) bool {
+	g := p.group
+	if g.Quiescent() || !p.led || g.AwaitsTime() {
+		c.observeClocks(p)
+	}
+	if !g.AwaitsTime() {
+		return false
+	}
+	c.touch(p) // withdraws the lease
+	endsTransaction := statemachine.IsStep(commands) && commands[0].Spec != txn.FetchCommand
+	return p.id != System && routeOf(commands) != eval.ToTime && !endsTransaction
 }
 
 // checkClocksSoon makes all tablets led here check the clocks soon, including quiescent ones.

@@ -16,6 +16,9 @@ func (c *Core) serveRead(p *tabletState, r *tablet.Request) request.Outcome {
 	if g == nil || !g.Leading() {
 		return request.NotLeader
 	}
+	if c.awaitsTime(p, r.Commands) {
+		return request.TimeUnconfirmed
+	}
 	if statemachine.IsStep(r.Commands) {
 		o, taken := c.txn.takeRead(g, r)
 		if taken {
@@ -45,7 +48,6 @@ func (c *Core) serveRead(p *tabletState, r *tablet.Request) request.Outcome {
 	if leaseEnd, _ := g.Lease(c.now.Mono); c.now.Mono >= leaseEnd && !c.node.HasMajority(g) {
 		return request.NoMajority
 	}
-	c.refreshTime(p)
 	var o request.Outcome
 	if route == eval.ToCut {
 		o = c.backups.Serve(g, r)
@@ -64,6 +66,9 @@ func (c *Core) serveWrite(p *tabletState, r *tablet.Request) request.Outcome {
 	g := p.group
 	if g == nil || !g.Leading() {
 		return request.NotLeader
+	}
+	if c.awaitsTime(p, r.Commands) {
+		return request.TimeUnconfirmed
 	}
 	if r.Known.Coordinated {
 		return c.txn.coordinator.Take(g, r)
@@ -103,7 +108,6 @@ func (c *Core) proposeWrite(p *tabletState, r *tablet.Request, full tablet.Fulln
 		}
 		return c.waits.NoteAttempt(p.id, r.Commands, c.waits.NoteAdditions(p.id, r.Commands, w))
 	})
-	c.refreshTime(p)
 	switch {
 	case routeOf(r.Commands) == eval.ToTime:
 		o = g.SetTime(c.now.Mono, r.ID, c.clocks.Of, r.Waiter)
@@ -135,13 +139,6 @@ func (c *Core) checkKnown(p *tabletState, r *tablet.Request, write bool) request
 		return request.Moved
 	}
 	return request.Accepted
-}
-
-// refreshTime updates the time of a tablet, which may be outdated after a quiescent period or an election.
-func (c *Core) refreshTime(p *tabletState) {
-	if p.group.Quiescent() || !p.led {
-		c.observeClocks(p)
-	}
 }
 
 // routeOf returns the handler of a request. Only a condition keeps its own among other commands.

@@ -1,6 +1,7 @@
 package core_test
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/tabletime"
 	"github.com/quorddb/quord/internal/sim"
 )
@@ -147,31 +149,76 @@ func TestTimeIsSetBack(t *testing.T) {
 	}
 }
 
-// A cluster that was switched off for a day corrects its time at once if a clock is synchronised, and otherwise when
-// the clocks have been steady. This needs no requests.
-func TestOffForADay(t *testing.T) {
-	short.Skip(t, short.Size)
-	for _, synced := range []bool{true, false} {
-		w := newRing(t, 257, 3)
-		w.expiresIn("k", time.Hour)
-		for _, n := range w.nodes {
-			n.Kill()
-			n.SetClock(0, synced)
+// switchOff stops all nodes for a time. Their clocks stay right, and synced tells whether the kernels know that.
+func (w *world) switchOff(d time.Duration, synced bool) {
+	for _, n := range w.nodes {
+		n.Kill()
+		n.SetClock(0, synced)
+	}
+	w.run(d)
+	for _, n := range w.nodes {
+		n.Start()
+	}
+	w.run(5 * time.Second)
+}
+
+// After a night, tokens have expired at once, and a new lock lasts for its whole TTL, although no clock is synchronised.
+func TestOffForANight(t *testing.T) {
+	for _, nodes := range []int{1, 3} {
+		w := newRing(t, 257, nodes)
+		w.must(w.nodes[0], "SET", "token", "v", "EX", "60")
+		w.switchOff(10*time.Hour, false)
+		if got := w.must(w.nodes[0], "GET", "token"); got != "_\r\n" {
+			t.Errorf("%d nodes: a token of the evening is still valid: %q", nodes, got)
 		}
-		w.run(24 * time.Hour)
-		for _, n := range w.nodes {
-			n.Start()
+		w.must(w.nodes[0], "SET", "lock", "first", "NX", "EX", "3600")
+		w.setClocks(0) // now they are synchronised
+		w.run(10 * time.Second)
+		if got := w.must(w.nodes[0], "SET", "lock", "second", "NX", "EX", "3600"); got != "_\r\n" {
+			t.Errorf("%d nodes: the lock has a second owner: %q", nodes, got)
 		}
-		w.run(5 * time.Second)
-		if got := w.must(w.nodes[0], "GET", "k") == "_\r\n"; got != synced {
-			t.Errorf("synchronised: %v; just after the start, gone: %v", synced, got)
-		}
-		w.run(tabletime.SteadyFor + 15*time.Second)
-		if s := w.nodes[0].Core().StatusInfo(); !s.Healthy || s.Time.Tablets > 0 {
-			t.Errorf("synchronised: %v; minutes later: %+v", synced, s)
-		}
-		if got := w.must(w.nodes[0], "GET", "k"); got != "_\r\n" {
-			t.Errorf("synchronised: %v; minutes later the key is there: %q", synced, got)
-		}
+	}
+}
+
+// Clocks that are months ahead at a start may be wrong. No command sees the old time or the new one until that is confirmed.
+func TestOffForMonths(t *testing.T) {
+	for name, confirm := range map[string]func(w *world){
+		"a synchronised clock": func(w *world) { w.nodes[1].SetClock(0, true) },
+		"steady clocks":        func(w *world) { w.run(tabletime.SteadyFor) },
+		"the operator": func(w *world) {
+			for i := range slots.Tablets() {
+				w.must(w.nodes[0], "_settime", key(i))
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newRing(t, 258, 3)
+			w.must(w.nodes[0], "SET", key(0), "v", "EX", "60")
+			w.switchOff(tabletime.DowntimeLimit+time.Hour, false)
+			for _, words := range []string{"GET " + key(0), "SET " + key(0) + " v EX 3600"} {
+				w.mustRefuse(w.nodes, 0, request.NewCommand(bytes.Fields([]byte(words))...), "time_unconfirmed", "quord set time now")
+			}
+			confirm(w)
+			w.run(10 * time.Second)
+			if got := w.must(w.nodes[0], "GET", key(0)); got != "_\r\n" {
+				t.Errorf("the key has outlived its TTL by a month: %q", got)
+			}
+			if s := w.nodes[0].Core().StatusInfo(); !s.Healthy {
+				t.Errorf("%+v", s)
+			}
+		})
+	}
+}
+
+// A follower has not compared the clocks yet when it takes over. It must not mistake their jump for a night.
+func TestClocksThatJumpBeforeAFailover(t *testing.T) {
+	w := newRing(t, 259, 3)
+	w.must(w.nodes[0], "SET", key(0), "v", "EX", "600")
+	w.setClocks(10 * time.Hour)
+	w.run(2 * time.Second)
+	w.Leader(0).Kill()
+	w.run(5 * time.Second)
+	if got := w.must(w.Running()[0], "GET", key(0)); got != "$1\r\nv\r\n" {
+		t.Errorf("the key has expired ten minutes early: %q", got)
 	}
 }

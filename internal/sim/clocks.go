@@ -2,8 +2,11 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
+
+	"github.com/quorddb/quord/internal/replica/tabletime"
 )
 
 // clockFaults disturb clocks. A tablet's time follows a majority of its replicas' clocks, so only one wall clock is
@@ -39,14 +42,48 @@ var clockFaults = []kind{
 			r.finally(f.For, func() { m.clocks.set(r.w.now, 0, 0) })
 		}
 	}},
-	{name: "clocks", what: "the wall clocks of one, several or all machines are wrong by hours to ten years, together or each differently, and a process may start meanwhile", named: true, least: sec, most: 60 * sec, weight: 3, do: clocksFault},
-	{name: "jump", what: "like clocks, but no process starts meanwhile", named: true, least: sec, most: 60 * sec, weight: 3, do: func(r *run, f Fault) { wrongClocks(r, f) }},
+	{name: "clocks", what: "the wall clocks of one, several or all machines are wrong by a month to ten years, together or each differently, and a process may start meanwhile", named: true, least: sec, most: 60 * sec, weight: 3, do: clocksFault},
+	{name: "jump", what: "like clocks, but also by hours, and no process starts meanwhile", named: true, least: sec, most: 60 * sec, weight: 3, do: func(r *run, f Fault) { wrongClocks(r, f, tabletime.StepLimit) }},
+	{name: "night", what: "all machines are off for hours to months, and their clocks are right but not yet synchronised afterwards", named: true, least: 5 * sec, most: 20 * sec, weight: 3, do: night},
+}
+
+// awaitNight prepares a world for the fault "night". Hours without nodes would take too long, so the clocks begin that far behind, and
+// the fault sets them right.
+func (r *run) awaitNight() {
+	if !slices.Contains(r.opts.Mix.Kinds, "night") {
+		return
+	}
+	chance := r.w.generator("night")
+	r.w.behind, r.clockWrong = between(chance, 2*time.Hour, tabletime.DowntimeLimit), true
+	if chance.IntN(3) == 0 {
+		r.w.behind += tabletime.DowntimeLimit
+	}
+}
+
+// night cuts the power of all machines. Keys that get a TTL after their start must live for all of it, also when the clocks are confirmed.
+func night(r *run, f Fault) {
+	off, chance := r.w.behind, r.w.faultChance(f)
+	if off == 0 {
+		return
+	}
+	r.begin(f, "all machines are off for %v", off.Round(time.Hour))
+	for _, m := range r.w.machines {
+		m.clocks.wall += off.Milliseconds()
+		m.clocks.lost = true
+		r.finally(f.For, func() { m.clocks.lost = false })
+		if m.proc != nil {
+			m.Cut()
+			r.finally(between(chance, 0, sec), func() { r.restart(m) })
+		}
+	}
+	r.w.behind, r.load.clockBehind = 0, false
+	r.finally(f.For, func() { r.clockWrong = false })
 }
 
 // clocksFault sets clocks wrong that do not count as synchronised, for a shorter time than confirms a step. So no key
-// may expire early, even if all clocks agree.
+// may expire early, even if all clocks agree. A process that has just started would believe a smaller error.
 func clocksFault(r *run, f Fault) {
-	if !wrongClocks(r, f) {
+	if !wrongClocks(r, f, tabletime.DowntimeLimit) {
 		return
 	}
 	if m := r.victim(f); m != nil && m.proc != nil && f.Pick>>60&1 == 1 {
@@ -55,13 +92,13 @@ func clocksFault(r *run, f Fault) {
 	}
 }
 
-// wrongClocks makes wall clocks wrong, and reports whether there are any that it could change.
-func wrongClocks(r *run, f Fault) bool {
+// wrongClocks makes wall clocks wrong by more than a step that needs no confirmation. It reports whether there are any that it could change.
+func wrongClocks(r *run, f Fault, step time.Duration) bool {
 	if r.clockWrong {
 		return false
 	}
 	r.clockWrong = true
-	const least = 2 * time.Hour // smaller steps need no confirmation
+	least := step + time.Hour
 	var names []string
 	for i, m := range r.w.machines {
 		bits := f.Pick >> (i % 16)

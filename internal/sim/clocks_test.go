@@ -27,3 +27,14 @@ func TestWorldsWithWrongClocks(t *testing.T) {
 		}
 	}
 }
+
+// After all machines were off, keys live for their whole TTL, although no clock is synchronised at first.
+func TestWorldsAfterANight(t *testing.T) {
+	const faults = "night,night,night,kill,stop,isolate,divide"
+	for i := range uint64(max(*seeds/8, 1)) {
+		opts := Options{Config: Config{Seed: *firstSeed + i, Quiet: true}, Nodes: []int{3, 5, 1}[i%3], Length: time.Minute / 2, Mix: newMix(t, faults)}
+		for _, v := range newRun(t, opts).Violations {
+			t.Errorf("%v\nsee it with: quordsim world --seed %d --nodes %d --minutes 0.5 --faults %s", v, opts.Seed, opts.Nodes, faults)
+		}
+	}
+}

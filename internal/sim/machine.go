@@ -112,7 +112,7 @@ func (w *World) Add() *Machine {
 	chance := w.generator("clocks of machine %d", m.index)
 	m.clocks = clocks{mono: time.Hour * time.Duration(1+chance.IntN(1000)), wall: epoch + int64(chance.IntN(41)-20)}
 	m.clocks.since = w.now
-	m.clocks.wall += w.now.Milliseconds()
+	m.clocks.wall += (w.now - w.behind).Milliseconds()
 	m.addrs = addresses(0, m.index)
 	if w.cfg.Zones > 0 {
 		m.zone = zoneName(m.index % w.cfg.Zones)

@@ -250,6 +250,7 @@ func (r *run) result(plan []Fault, settled time.Duration) *Result {
 // live performs a whole run.
 func (r *run) live(ctx context.Context, plan []Fault, settled *time.Duration) error {
 	w := r.w
+	r.awaitNight()
 	if err := r.createCluster(ctx); err != nil || r.broken() {
 		return err
 	}
@@ -271,6 +272,7 @@ func (r *run) live(ctx context.Context, plan []Fault, settled *time.Duration) er
 	}
 	r.load = w.newLoad(r.opts.Clients, r.opts.Think, keysInUse, collections)
 	r.load.ValueBytes, r.load.batch = r.opts.ValueBytes, r.opts.Batch
+	r.load.clockBehind = w.behind > 0
 	r.load.moments = slices.Contains(r.opts.Mix.Kinds, "clocks") || slices.Contains(r.opts.Mix.Kinds, "jump")
 	if r.opts.Copies {
 		r.load.copies = uint8(w.cfg.Replicas)

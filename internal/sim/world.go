@@ -89,6 +89,7 @@ type World struct {
 	cfg       Config
 	slots     *slot.Map
 	now       time.Duration
+	behind    time.Duration // how far all wall clocks are behind the exact time, until the fault "night"
 	queue     eventQueue
 	steps     uint64
 	ticks     uint64 // of all cores

@@ -125,9 +125,10 @@ func pause(ctx context.Context, r *round, rng *rand.Rand, d time.Duration) error
 	return errors.Join(workload.Sleep(ctx, d), victims[0].Resume())
 }
 
-// clocks shifts the clocks of all nodes by the same amount, for less time than the tablets take to follow.
+// clocks shifts the clocks of all nodes by the same amount, for less time than the tablets take to follow. A node that starts
+// meanwhile would believe less than 30 days.
 func clocks(ctx context.Context, r *round, rng *rand.Rand) error {
-	by := between(rng, 2*time.Hour, 10*365*24*time.Hour)
+	by := between(rng, 31*24*time.Hour, 10*365*24*time.Hour)
 	if rng.IntN(4) == 0 {
 		by = -by
 	}

@@ -76,8 +76,7 @@ func prepare(t *testing.T, cfg cluster.Config) *cluster.Cluster {
 	return c
 }
 
-// resume starts all nodes on the directories that they have, and waits until every tablet answers. It does not wait for
-// a healthy status, which a cluster whose tablet time is years behind reaches only after minutes.
+// resume starts all nodes on the directories that they have, and waits until every tablet answers.
 func resume(t *testing.T, c *cluster.Cluster) admin.Status {
 	t.Helper()
 	for _, n := range c.Nodes {
@@ -87,8 +86,18 @@ func resume(t *testing.T, c *cluster.Cluster) admin.Status {
 	for _, n := range c.Nodes {
 		must(t, n.WaitReady(ctx))
 	}
-	s, err := c.WaitStatus(ctx, c.Nodes[0], func(s admin.Status) bool { return s.Nodes.Up == len(c.Nodes) && s.Tablets.Unavailable == 0 })
+	return awaitTablets(t, c)
+}
+
+// awaitTablets waits until every tablet answers. Unless the machine's clock is synchronised, the tablets of an old recording would wait
+// for minutes, so it confirms their time.
+func awaitTablets(t *testing.T, c *cluster.Cluster) admin.Status {
+	t.Helper()
+	s, err := c.WaitStatus(step(t, "waiting for the tablets"), c.Nodes[0], func(s admin.Status) bool { return s.Nodes.Up == len(c.Nodes) && s.Tablets.Unavailable == 0 })
 	must(t, err)
+	if s.Time.Tablets > 0 {
+		quord(t, c, c.Nodes[0], "set", "time", "now")
+	}
 	return s
 }
 

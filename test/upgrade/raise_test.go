@@ -21,6 +21,7 @@ func TestRedisServerRaisesItsFormatByItself(t *testing.T) {
 	must(t, err)
 	n := c.Nodes[0]
 	s.start(t, today, n)
+	awaitTablets(t, c)
 	eventually(t, "the notice in the log", func() error {
 		if log, err := os.ReadFile(n.Log); !strings.Contains(string(log), "the cluster will raise its format by itself") {
 			return fmt.Errorf("the log is %q, %v", log, err)

@@ -90,6 +90,7 @@ func (s standalone) wantServed(t *testing.T) {
 	n := c.Nodes[0]
 	for _, when := range []string{"after the start", "after writes and a kill"} {
 		server := s.start(t, today, n)
+		awaitTablets(t, c)
 		wantLines(t, when, contents(t, n, "*"), listed(t, s.listing()))
 		rewrite(t, n)
 		must(t, server.Kill())

@@ -22,6 +22,7 @@ const (
 	Unmerged
 	KeysMoving
 	Overdue
+	TimeUnconfirmed
 )
 
 // reasonShift is the position of the reason in an Outcome.
@@ -56,6 +57,7 @@ var reasons = [...]Reason{
 	Unmerged >> reasonShift:          {"unmerged", "the reads of several clients are too large for one request"},
 	KeysMoving >> reasonShift:        {"keys_moving", "keys are moving to other slots, and take turns with searches"},
 	Overdue >> reasonShift:           {"overdue", "earlier commands across tablets have left too little of --request-timeout"},
+	TimeUnconfirmed >> reasonShift:   {"time_unconfirmed", "the clocks are over 30 days ahead of its time, so it waits up to 3 minutes. If they are right, run `quord set time now`"},
 }
 
 // Kind returns the outcome without its reason.

@@ -53,6 +53,9 @@ func (g *Group) ObserveClocks(now time.Duration, sample Sampler) tabletime.Corre
 	return done
 }
 
+// AwaitsTime reports whether the leader must not evaluate commands, because the clocks are far ahead and not confirmed yet.
+func (g *Group) AwaitsTime() bool { return g.clock.Waiting() }
+
 // recordTime proposes an entry with the current time if the next leader could not learn it from the wall clocks. A replica that
 // has started since the last entry would continue from the time of that entry. Once the clocks are right, the time would step
 // forward, and keys that were set in between would expire too early.

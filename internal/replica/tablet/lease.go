@@ -105,7 +105,7 @@ func (l *lease) reset() { l.acks, l.revoked, l.renew, l.renewedAt = l.acks[:0], 
 // if the lease is checked after the read has arrived and before the state is read.
 func (g *Group) Lease(now time.Duration) (end, renewAt time.Duration) {
 	switch {
-	case !g.Serving(), g.Splitting():
+	case !g.Serving(), g.Splitting(), g.AwaitsTime():
 		return 0, 0
 	case g.OnlyVoter():
 		return Never, Never

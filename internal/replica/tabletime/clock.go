@@ -15,6 +15,8 @@ const (
 	MaxAge = 10 * time.Second
 	// StepLimit is the largest step without a confirmation (see comparison.confirm). Clocks that differ by less agree.
 	StepLimit = time.Hour
+	// DowntimeLimit replaces StepLimit after a start, until the clocks have confirmed a time: the cluster may have been off.
+	DowntimeLimit = 30 * 24 * time.Hour
 	// SteadyFor is how long a majority of clocks must have run without a jump to confirm a step.
 	SteadyFor = 3 * time.Minute
 	// SlewLimit is how far the time may be ahead of the clocks and still wait for them by running slower. Waiting for
@@ -43,6 +45,8 @@ type Trust struct {
 	Synced bool
 	// Steady is how long the clock has run without a jump, as far as its node knows.
 	Steady time.Duration
+	// Jumped is set if the clock was synchronised or steady, has jumped, and is neither since. Only its own node knows that.
+	Jumped bool
 }
 
 // Correction describes the effect of an observation, for logs and metrics.
@@ -71,6 +75,8 @@ type Clock struct {
 	// cannot replace a large one.
 	unconfirmed int64
 	newLeader   bool // no observation since Lead
+	confirmed   bool // the clocks have confirmed a time since this process has opened the replica
+	waiting     bool // see Waiting
 }
 
 // Start sets the time to that of the tablet's last applied entry, at the monotonic time mono, unless the clock is
@@ -93,8 +99,12 @@ func (c *Clock) Lead() { c.newLeader = true }
 // which reaches all replicas through the log.
 func (c *Clock) Set(ms int64, mono time.Duration) {
 	t := micros(ms)
-	*c = Clock{base: t, from: mono, high: t}
+	*c = Clock{base: t, from: mono, high: t, confirmed: c.confirmed}
 }
+
+// Waiting reports whether the latest observation has found the clocks more than DowntimeLimit ahead after a start. Either they or
+// the time are far off, so no command should be evaluated until the step is confirmed.
+func (c *Clock) Waiting() bool { return c.waiting }
 
 // Now returns the tablet time at the monotonic time mono, in milliseconds since the Unix epoch.
 func (c *Clock) Now(mono time.Duration) int64 { return c.at(mono) / 1000 }
@@ -109,21 +119,25 @@ func (c *Clock) Observe(mono time.Duration, replicas int, samples []Sample) Corr
 	now := c.at(mono)
 	v := compare(mono, replicas, samples)
 	done := Correction{Fresh: v.fresh, Majority: v.majority}
-	c.base, c.from, c.gap = now, max(mono, c.from), 0
+	c.base, c.from, c.gap, c.waiting = now, max(mono, c.from), 0, false
 	if !v.majority {
 		return done
 	}
 	gap := v.reached - now
 	done.Gap = span(gap)
 	if v.confirmed {
-		c.unconfirmed = 0
+		c.unconfirmed, c.confirmed = 0, true
+	}
+	limit, starting := StepLimit, !c.confirmed && v.plausible
+	if starting {
+		limit = DowntimeLimit
 	}
 	anew := c.newLeader
 	c.newLeader = false
 	switch {
 	case gap > StepGap.Microseconds() || anew && gap > 0:
-		if !v.confirmed && c.unconfirmed+gap > StepLimit.Microseconds() {
-			done.Unconfirmed = true
+		if !v.confirmed && c.unconfirmed+gap > limit.Microseconds() {
+			done.Unconfirmed, c.waiting = true, starting
 			return done
 		}
 		if !v.confirmed {

@@ -11,6 +11,7 @@ type comparison struct {
 	fresh     int   // number of fresh samples
 	majority  bool  // there are enough fresh samples for a majority; otherwise the other results are not set
 	agreed    bool  // a majority of the clocks is within StepLimit of reached
+	plausible bool  // they agree, and no running clock gives a reason for doubt
 	confirmed bool  // the time may step to reached, however far
 }
 
@@ -66,15 +67,18 @@ func compare(mono time.Duration, replicas int, samples []Sample) (v comparison) 
 	return v
 }
 
-// confirm sets agreed and confirmed. One synchronised clock confirms the time if no synchronised clock disagrees. A
+// confirm sets agreed, plausible and confirmed. One synchronised clock confirms the time if no synchronised clock disagrees. A
 // majority that has run for SteadyFor without a jump confirms it if no synchronised clock disagrees, or if more of them
-// agree than disagree.
+// agree than disagree. The time is plausible unless a synchronised or steady clock disagrees, or has jumped.
 func (v *comparison) confirm(mono time.Duration, need int, samples []Sample) {
 	var agree, steady, synced, against int
+	doubted := false
 	for i := range samples {
 		s := &samples[i]
 		us, ok := s.at(mono)
 		near := max(us-v.reached, v.reached-us) <= StepLimit.Microseconds()
+		isSteady := s.Steady+mono-s.At >= SteadyFor
+		doubted = doubted || ok && (s.Jumped || !near && (s.Synced || isSteady))
 		switch {
 		case !ok:
 		case near:
@@ -82,7 +86,7 @@ func (v *comparison) confirm(mono time.Duration, need int, samples []Sample) {
 			if s.Synced {
 				synced++
 			}
-			if s.Steady+mono-s.At >= SteadyFor {
+			if isSteady {
 				steady++
 			}
 		case s.Synced:
@@ -90,6 +94,7 @@ func (v *comparison) confirm(mono time.Duration, need int, samples []Sample) {
 		}
 	}
 	v.agreed = agree >= need
+	v.plausible = v.agreed && !doubted
 	v.confirmed = v.agreed && (synced > 0 && against == 0 || steady >= need && (against == 0 || synced > against))
 }
 

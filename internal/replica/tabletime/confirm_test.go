@@ -61,6 +61,35 @@ func TestLargeStepsAreConfirmed(t *testing.T) {
 	}
 }
 
+// After a start, the time follows clocks that agree, or waits if they are far ahead. Clocks that were running do not get that trust.
+func TestStepsAfterAStart(t *testing.T) {
+	night, limit, beyond := wallClock{off: 10 * time.Hour}, wallClock{off: DowntimeLimit}, wallClock{off: DowntimeLimit + time.Second}
+	for _, test := range []struct {
+		name         string
+		before       []wallClock // an earlier observation
+		clocks       []wallClock
+		steps, waits bool
+	}{
+		{name: "a lone node was off", clocks: []wallClock{night}, steps: true},
+		{name: "three were off, and one has the clock of 1970", clocks: []wallClock{{off: -50 * year}, night, night}, steps: true},
+		{name: "they were off for the limit", clocks: []wallClock{limit, limit, limit}, steps: true},
+		{name: "they were off for longer", clocks: []wallClock{beyond, beyond, beyond}, waits: true},
+		{name: "two steps add up", before: []wallClock{night}, clocks: []wallClock{beyond}, waits: true},
+		{name: "they disagree", clocks: []wallClock{{}, night, limit}},
+		{name: "a synchronised clock disagrees", clocks: []wallClock{{synced: true}, night, night}},
+		{name: "a steady clock disagrees", clocks: []wallClock{{steady: SteadyFor}, beyond, beyond}},
+		{name: "the time was confirmed", before: []wallClock{{synced: true}}, clocks: []wallClock{night}},
+	} {
+		var c Clock
+		c.Start(epoch, 0)
+		c.Observe(0, len(test.before), seen(0, test.before...))
+		got := c.Observe(0, len(test.clocks), seen(0, test.clocks...))
+		if got.Step > 0 != test.steps || c.Waiting() != test.waits {
+			t.Errorf("%s: %+v, waiting: %t; want a step: %t, waiting: %t", test.name, got, c.Waiting(), test.steps, test.waits)
+		}
+	}
+}
+
 // Even if all clocks are wrong, but for less than SteadyFor, no key expires early by more than StepLimit.
 func TestClocksThatAreWrongForAWhile(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
@@ -93,6 +122,7 @@ func TestClocksThatAreWrongForAWhile(t *testing.T) {
 func TestManySmallStepsAreALargeOne(t *testing.T) {
 	var c Clock
 	c.Start(epoch, 0)
+	c.Observe(0, 1, seen(0, wallClock{synced: true}))
 	for i := range 100 {
 		mono := time.Duration(i) * time.Second
 		c.Observe(mono, 1, seen(mono, wallClock{off: time.Duration(i) * 59 * time.Minute}))

@@ -16,11 +16,15 @@
 // confirmation depends on the samples alone, so it does not start again with a new leader, a restart of one node or a
 // quiescent tablet.
 //
+// After a start, the time continues from the last entry, so it lags by as long as the cluster was off. Until the clocks have
+// confirmed a time, a majority of them that agree may therefore move it by DowntimeLimit. If they are further ahead, the tablet
+// waits for the confirmation. Neither holds if a synchronised or steady clock disagrees, or if the leader's clock was one and has jumped.
+//
 // Invariants:
 //   - Now never decreases, whatever the wall clocks, the samples and even the monotonic clock show. Only Set, which
 //     executes an operator's command, can move the time back.
-//   - Clocks that are wrong for less than SteadyFor and not synchronised move the time forward by at most StepLimit,
-//     even if all clocks are wrong.
+//   - Once the time was confirmed, clocks that are wrong for less than SteadyFor and not synchronised move it forward by at most
+//     StepLimit, even if all clocks are wrong.
 //   - A minority of wrong clocks cannot cause a step. While a majority of the samples is fresh and a majority of the
 //     clocks is right, the time follows the right clocks within the limits of slewing.
 //   - Without fresh samples from a majority, the time follows the monotonic clock.

@@ -15,6 +15,8 @@ type JumpDetector struct {
 	jumped bool
 	offset int64         // wall clock minus monotonic clock at since, in milliseconds
 	since  time.Duration // the time of the first reading, or of the last jump
+	// proven is set once the clock has been synchronised or steady, and doubted if it has jumped after that.
+	proven, doubted bool
 }
 
 // Seen is the state of a JumpDetector for the next process: at Since on the monotonic clock, the wall clock was Offset
@@ -43,11 +45,15 @@ func (w *JumpDetector) Observe(mono time.Duration, wall int64, synced bool) Trus
 	offset := wall - mono.Milliseconds()
 	off := offset - w.offset
 	if !w.begun || max(off, -off) > JumpLimit.Milliseconds() {
-		*w = JumpDetector{begun: true, jumped: w.begun, offset: offset, since: mono}
+		*w = JumpDetector{begun: true, jumped: w.begun, offset: offset, since: mono, proven: w.proven, doubted: w.proven}
 	}
 	t := Trust{Synced: synced, Steady: max(mono-w.since, 0)}
 	if w.jumped && t.Steady < DistrustFor {
 		t.Synced = false
 	}
+	if t.Synced || t.Steady >= SteadyFor {
+		w.proven, w.doubted = true, false
+	}
+	t.Jumped = w.doubted
 	return t
 }
