@@ -58,8 +58,8 @@ func (c *Core) observeClocks(p *tabletState) (again time.Duration) {
 }
 
 // awaitsTime updates the time of a tablet led here, which may be outdated after a quiescent period or an election. It reports whether
-// commands must wait until the time is confirmed. The registry never waits. Neither does `quord set time now`, nor the end of a
-// transaction, whose locks would hold that up.
+// commands must wait until the time is confirmed. The registry and `quord set time now` never wait. A transaction may end too,
+// because the time cannot be set while keys are locked.
 func (c *Core) awaitsTime(p *tabletState, commands []request.Command) bool {
 	g := p.group
 	if g.Quiescent() || !p.led || g.AwaitsTime() {

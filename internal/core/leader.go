@@ -114,7 +114,7 @@ func (c *Core) proposeWrite(p *tabletState, r *tablet.Request, full tablet.Fulln
 	case p.id == System:
 		o = g.Write(c.now.Mono, r, full)
 	default:
-		r.Publishing.Receivers = countReceivers(c, g, r.Commands)
+		r.Publishing.Receivers, r.Publishing.Counted = countReceivers(c, g, r.Commands)
 		o = c.heavy.Propose(g, r, full)
 	}
 	if o == request.Accepted {

@@ -2,6 +2,7 @@ package core
 
 import (
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
@@ -39,9 +40,13 @@ func (c *Core) publishes(p *tabletState) bool {
 }
 
 // countReceivers returns the replies to PUBLISH for the scripts of a write to a tablet that this node leads.
-func countReceivers(c *Core, g *tablet.Group, commands []request.Command) statemachine.Receivers {
+func countReceivers(c *Core, g *tablet.Group, commands []request.Command) (statemachine.Receivers, command.Counted) {
 	if !g.Format().Has(format.CountedReceivers) {
-		return nil
+		return nil, command.AllCounted
 	}
-	return c.notices.Audience.Count(commands, func(read func(eval.View)) { tablet.ReadPrograms(g, c.now.Mono, read) })
+	receivers, counted := c.notices.Audience.Count(commands, func(read func(eval.View)) { tablet.ReadPrograms(g, c.now.Mono, read) })
+	if !g.Format().Has(format.CountedMessages) {
+		counted = command.AllCounted
+	}
+	return receivers, counted
 }

@@ -89,6 +89,11 @@ func (c *Core) Metrics() Metrics {
 	f.Fetched, f.FetchWaits = c.fetches.Counts()
 	f.KeysRead, f.LogEntries = f.Found+f.Missed, countEntries(c)
 	f.Coordinator, f.OldestLock = c.txn.coordinator.Stats(), c.txn.participant.OldestLock()
+	ofWrites := f.Coordinator.Hits
+	for _, p := range c.tablets {
+		ofWrites.Add(p.reads.Lookups().OfWrites())
+	}
+	f.Found, f.Missed = f.Found+ofWrites.Found, f.Missed+ofWrites.Missed
 	elsewhere, forOthers := c.router.Lookups(), c.lookupsForOthers
 	f.Found, f.Missed = f.Found+elsewhere.Found-forOthers.Found, f.Missed+elsewhere.Missed-forOthers.Missed
 	if c.members.Registry() == nil {

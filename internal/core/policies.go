@@ -59,6 +59,6 @@ func rulesOf(r *registry.Registry) *pipeline.Rules {
 		Divide: s.SplitMultiKey, Ordered: order == registry.Ordered || order == registry.Independent,
 		Independent: order == registry.Independent, Unordered: order == registry.Unordered,
 		Enclose: s.Has(format.ReadsAmongWrites), Shares: s.Has(format.DividedBatches), Tries: s.Has(format.PopsAmongWrites),
-		Edges: s.Has(format.ReadsAtEdges), NoWrites: s.Has(format.ReadingScripts),
+		Edges: s.Has(format.ReadsAtEdges), NoWrites: s.Has(format.ReadingScripts), LoadedScripts: s.Has(format.LoadedScripts),
 	}
 }

@@ -91,12 +91,8 @@ func (h transactionHost) Draft() statemachine.DraftConfig {
 	return statemachine.DraftConfig{
 		Store: c.store, MaxValue: c.cfg.MaxValue, ScriptLimit: int(c.heavy.Long.ScriptLimit()), Notify: c.notices.Wanted.Classes(), Cached: c.notices.Watched(),
 		Memory: c.heavy.Long.Memory(), Keyspaces: c.limit.keeper.Full(), Behind: c.limit.keeper.Behind(), Info: c.heavy.Long.Running.Info.Load(),
-		Work: c.Work(),
+		Work: c.Work(), Receivers: c.notices.Audience.OnDemand(),
 	}
-}
-
-func (h transactionHost) Receivers(g *tablet.Group, commands []request.Command) statemachine.Receivers {
-	return countReceivers(h.core, g, commands)
 }
 
 func (h transactionHost) Committed(events statemachine.Events, failure error) *notices.Batch {

@@ -59,8 +59,8 @@ func (c *session) planExec(b *batch, k *call) {
 			c.caching.noteWrite(p.database, t.queue[i].entry.spec, t.queue[i].args)
 		}
 	}
-	if p.publishes && p.TakesMessages(c.srv.backend.Format()) {
-		p = execPlan{Exec: watching.NewExec(b.slots, len(t.queue)), database: uint8(c.database.Load()), takesMessages: true}
+	if f := c.srv.backend.Format(); p.publishes && p.TakesMessages(f) || p.asksTime && p.TakesTime(f) {
+		p = execPlan{Exec: watching.NewExec(b.slots, len(t.queue)), database: uint8(c.database.Load()), takesMessages: true, takesTime: p.TakesTime(f)}
 		for i := range t.queue {
 			p.add(&t.queue[i])
 		}
@@ -134,14 +134,17 @@ type execPlan struct {
 	flushes       bool  // a command changes a whole database
 	publishes     bool  // a command is PUBLISH or SPUBLISH
 	takesMessages bool  // the tablet executes these
+	asksTime      bool  // a command is TIME
+	takesTime     bool  // the tablet executes that
 }
 
 // add adds a queued command.
 func (p *execPlan) add(q *queuedCommand) {
 	spec := q.entry.spec
-	q.own, p.publishes = false, p.publishes || q.entry.publishes
+	isTime := spec.Name == "time"
+	q.own, p.publishes, p.asksTime = false, p.publishes || q.entry.publishes, p.asksTime || isTime
 	switch {
-	case spec.Where == eval.Tablet, q.entry.publishes && p.takesMessages:
+	case spec.Where == eval.Tablet, q.entry.publishes && p.takesMessages, isTime && p.takesTime:
 	case spec.Where != eval.Cluster || spec.Inside == nil || isSearch(spec, q.args):
 		q.own, p.own = true, true
 		if n, selects := q.selects(); selects {

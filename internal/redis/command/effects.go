@@ -6,6 +6,7 @@ import (
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/redis/script"
 )
 
 // AppendEffect appends the words of View.Emit as they precede a reply: as a push message of RESP3.
@@ -82,6 +83,31 @@ func reportFlush(v eval.View, s *eval.Spec, args [][]byte, reply []byte) {
 type Audience interface {
 	// Receivers returns the number that the leader has counted for a channel or a shard channel, or 0.
 	Receivers(channel []byte, shard bool) int64
+	// Counted tells for which channels a 0 is right.
+	Counted() Counted
+}
+
+// Counted tells which channels of an entry's scripts the leader has counted.
+type Counted uint8
+
+// The values are part of the log format.
+const (
+	// AllCounted: the cluster has no subscribers, or the coordinator counts while it evaluates. It also stands for the formats without
+	// format.CountedMessages.
+	AllCounted Counted = iota
+	// GivenCounted: the channels for which script.Run.IsGiven holds, if it holds for the name of the command too.
+	GivenCounted
+	// SomeCounted: the leader has stopped early.
+	SomeCounted
+)
+
+// lacksCount reports whether a script may act on a reply to PUBLISH that the leader has not counted. The coordinator then has to run it.
+func (h *scriptHost) lacksCount(c *script.Command) bool {
+	a, ok := h.view.(Audience)
+	if !ok || c.Dropped || a.Counted() == AllCounted || a.Receivers(c.Args[1], eval.EqualFold(c.Args[0], "spublish")) > 0 {
+		return false
+	}
+	return a.Counted() == SomeCounted || !h.run.IsGiven(c.Args[0]) || !h.run.IsGiven(c.Args[1])
 }
 
 // evalPublish publishes a message after its script or transaction is committed. All replicas must agree on the reply, so it is the count in

@@ -50,8 +50,8 @@ type Recorded interface {
 	Recorder() Recorder
 }
 
-// evaluate evaluates a command with a valid number of arguments. Every write goes through it.
-func evaluate(v eval.View, s *eval.Spec, args [][]byte, out []byte) []byte {
+// evaluateRecorded is evaluate without the counts. Every write goes through it.
+func evaluateRecorded(v eval.View, s *eval.Spec, args [][]byte, out []byte) []byte {
 	if s.IsWrite() {
 		if recorded, ok := v.(Recorded); ok {
 			if r := recorded.Recorder(); r != nil {

@@ -139,10 +139,21 @@ func evalSelect(v eval.View, args [][]byte, out []byte) []byte {
 	return resp.AppendOK(out)
 }
 
+// Timekeeper is a View whose TIME has microseconds.
+type Timekeeper interface {
+	// Micros returns the reply to TIME in microseconds since 1970.
+	Micros() int64
+	// NextScript lets that time pass. It stands still within a script.
+	NextScript()
+}
+
 // evalTime returns the time of the tablet, which does not pass during a script.
 func evalTime(v eval.View, _ [][]byte, out []byte) []byte {
-	now := v.Now()
+	now := v.Now() * 1000
+	if t, ok := v.(Timekeeper); ok && v.Format().Has(format.RisingTimes) {
+		now = t.Micros()
+	}
 	out = resp.AppendArray(out, 2)
-	out = resp.AppendBulk(out, strconv.FormatInt(now/1000, 10))
-	return resp.AppendBulk(out, strconv.FormatInt(now%1000*1000, 10))
+	out = resp.AppendBulk(out, strconv.FormatInt(now/1e6, 10))
+	return resp.AppendBulk(out, strconv.FormatInt(now%1e6, 10))
 }

@@ -39,6 +39,9 @@ type Spec struct {
 	ParseKeys func(f format.Number, args [][]byte) (keys [][]byte, ok bool)
 	// Target is set if a key that receives the result stands outside of the others.
 	Target *Target
+	// Sources is set for a write whose lookups of some keys count as hits and misses, as in Redis. It returns these keys in the order of
+	// their lookups.
+	Sources func(s *Spec, args [][]byte) [][]byte
 	// Destination is set if the command may write a key of another database. It returns false if it does not.
 	Destination func(args [][]byte) (database uint8, key []byte, ok bool)
 	// Databases is set if the arguments, and not the client's choice, tell which databases the command uses.

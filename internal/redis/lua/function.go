@@ -71,6 +71,16 @@ func (c Call) Fail(format string, args ...any) {
 	c.th.state.throw(c.th.state.String(c.where() + fmt.Sprintf(format, args...)))
 }
 
+// Dropped reports whether the program is certain to ignore the results, because the call is a statement.
+func (c Call) Dropped() bool {
+	if !c.direct {
+		return false
+	}
+	f := &c.th.frames[len(c.th.frames)-1]
+	i := f.fn.proto.code[f.pc-1]
+	return i.op == opCall && i.c == 1 || i.op == opTailCall && f.want == 0 && !f.entry
+}
+
 // Throw raises an error with any value.
 func (c Call) Throw(v Value) { c.th.state.throw(v) }
 

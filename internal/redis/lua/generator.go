@@ -23,7 +23,11 @@ type constantKey struct {
 }
 
 // Program is a compiled text. It is immutable, and many States may run it at the same time.
-type Program struct{ p *proto }
+type Program struct {
+	p        *proto
+	text     int                    // its length
+	literals func() map[string]bool // see HasLiteral
+}
 
 // Compile compiles a text. name describes it in error messages; it begins with '@' if it is a name. The error is an *Error.
 func Compile(name, text string) (p *Program, err error) {
@@ -36,7 +40,7 @@ func Compile(name, text string) (p *Program, err error) {
 			err = &Error{Value: Constant(fmt.Sprintf("internal error: %v", e))}
 		}
 	}()
-	return &Program{generate(parse(name, text))}, nil
+	return &Program{generate(parse(name, text)), len(text), lazyLiterals(text)}, nil
 }
 
 // Function returns the program as a function without parameters.
@@ -45,7 +49,7 @@ func (p *Program) Function() *Function {
 }
 
 // Size returns an estimate of the memory of the program in bytes.
-func (p *Program) Size() int { return p.p.size() }
+func (p *Program) Size() int { return p.p.size() + p.text }
 
 func (p *proto) size() int {
 	n := 200 + 12*len(p.code) + 80*len(p.constants) + 48*len(p.names)

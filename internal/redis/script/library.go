@@ -187,6 +187,7 @@ func (r *Run) Call(l *Library, name string, out []byte) (reply []byte, err error
 		s := lua.NewState(globals[r.Version].load, r.Limits)
 		defer r.end(s)
 		r.begin(s)
+		r.code = l.code
 		if err := r.load(s, l); err != nil {
 			return r.fail(err, name, out)
 		}

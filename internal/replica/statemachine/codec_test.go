@@ -111,7 +111,7 @@ func FuzzEntry(f *testing.F) {
 	e.Commands = []request.Command{words("SET", "a", "1"), words("GET", "a"), words("INCR", "n")}
 	e.Commands[1].Enclosed = 2
 	f.Add(e.Encode())
-	e.Publishing = Publishing{Receivers: Receivers{1 << 63: 300, 5: 1}, Messages: []byte("m")}
+	e.Publishing = Publishing{Receivers: Receivers{1 << 63: 300, 5: 1}, Counted: command.GivenCounted, Messages: []byte("m")}
 	f.Add(e.Encode())
 	e.Info = &command.InfoSettings{Version: "8.2.0", MaxMemory: 1 << 30, Policy: "allkeys-lru"}
 	f.Add(e.Encode())

@@ -93,7 +93,7 @@ func (f *Frozen) evaluate(store kv.Reader, at parts.Cursor, pattern []byte) (ite
 // scriptPage is the size of the items from which a page takes no further script.
 const scriptPage = 1 << 20
 
-// appendScripts appends the scripts that the tablet keeps. Those that were used only once are left out.
+// appendScripts appends the loaded scripts. Those of EVAL are left out, because a restore would load them.
 func (f *Frozen) appendScripts(items []byte, store kv.Reader, at parts.Cursor) (_ []byte, next parts.Cursor, err error) {
 	next = parts.Cursor{Section: parts.Ledgers}
 	seen := uint64(0)
@@ -110,7 +110,7 @@ func (f *Frozen) appendScripts(items []byte, store kv.Reader, at parts.Cursor) (
 		}
 		var value []byte
 		value, bad = kv.Unseal(key, sealed)
-		if bad == nil && value[0] == 1 {
+		if bad == nil && scriptClass(value[0]).mayBeLoaded() {
 			items = parts.Item{Kind: parts.ScriptItem, Body: value[1:]}.Append(items)
 		}
 		return bad == nil

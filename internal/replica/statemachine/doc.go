@@ -43,6 +43,7 @@
 //	only for a write with an Info: 29 (1 byte), the version, maxmemory, and the policy; each text follows its length
 //	only for a write with a Publishing: 30 (1 byte), the number of channels, for each its hash (8 bytes) and its receivers,
 //	      then the length and the bytes of a batch's messages
+//	only for a write with scripts, if there are subscribers: 28 (1 byte), and which channels were counted (1 byte, command.Counted)
 //	only for a write or an eviction with keyspaces: 31 (1 byte), and their quota.Marks
 //	kind (1 byte; 1: commands, 2: expiry, 3: dismissal, 4: set the time, 5: count for a split, 6: split, 7: eviction,
 //	      8: cross-slot read, 9: set the layout, 10: move elements, 11: set the format, 12: cut for a backup,

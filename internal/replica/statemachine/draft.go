@@ -38,7 +38,8 @@ type Draft struct {
 	scripts []draftScript
 	// libraries is set once a command has changed the libraries of functions.
 	libraries bool
-	work      int // of the latest command
+	work      int  // of the latest command
+	hits      Hits // likewise
 	// writers has the txn.Change.Writer of each name of a key. Commands that were undone still count.
 	writers map[string]uint64
 	// irregular is set once a command was refused or cut short, or has had effects. Within a transaction, that would concern all of it.
@@ -87,8 +88,8 @@ type DraftConfig struct {
 	Info      *command.InfoSettings
 	Memory    uint64
 	Keyspaces *quota.Marks
-	// Receivers are those of Publishing.
-	Receivers Receivers
+	// Receivers, if not nil, is that of a command.Audience.
+	Receivers func(channel []byte, shard bool) int64
 	// Behind are the keyspaces whose writes wait for evictions; it may be nil.
 	Behind *quota.Marks
 	// Cached is set if a client has a cache. The changes then name their writers.
@@ -126,7 +127,7 @@ func NewDraft(cfg DraftConfig) *Draft {
 	d.context = ApplyContext{
 		Tx: &d.tx, Index: draftVersion, MaxValue: cfg.MaxValue, ScriptLimit: cfg.ScriptLimit, Format: cfg.Format, Memory: memory, Keyspaces: cfg.Keyspaces,
 		Notify: cfg.Notify &^ eval.ExpiredEvent, // only the tablet of a key knows
-		role:   cfg.Role, receivers: cfg.Receivers, info: cfg.Info,
+		role:   cfg.Role, Leads: true, info: cfg.Info,
 	}
 	if cfg.History != 0 {
 		d.context.history = recorder.New()
@@ -149,6 +150,8 @@ type Circumstances struct {
 	Time int64
 	Seed uint64
 	Full bool
+	// Micros is the latest answer to TIME in the batch or its tablets.
+	Micros int64
 	// Writer is the origin of the command's request.
 	Writer uint64
 }
@@ -161,8 +164,9 @@ type Circumstances struct {
 func (d *Draft) Evaluate(c *request.Command, at Circumstances) (reply []byte, complete bool) {
 	m := &d.context
 	m.Time, m.Seed, m.Full, m.writer, d.work = at.Time, at.Seed, at.Full, at.Writer, 0
-	d.askedTime = false
+	d.askedTime, d.hits = false, Hits{}
 	for {
+		m.micros = at.Micros
 		begun := m.Time
 		if reply, complete = d.evaluate(c); m.Time == begun {
 			return reply, complete
@@ -230,6 +234,7 @@ func (d *Draft) evaluate(c *request.Command) (reply []byte, complete bool) {
 		v.undoCommand()
 		return command.AppendMissing(nil, *v.missing), true
 	}
+	d.hits = v.endHits()
 	return v.withEffects(reply), true
 }
 
@@ -493,11 +498,13 @@ func (v *draftView) Get(key []byte) (record.Record, bool) {
 	_, now := v.use(key)
 	r, found := v.stored(key)
 	if !found || r.Version == draftVersion && r.Expired(min(now, v.now)) {
+		v.noteLookup(key, false)
 		return record.Record{}, false
 	}
 	if r.Expired(v.now) && now < v.now {
 		panic(earlierTime(now))
 	}
+	v.noteLookup(key, true)
 	return r, true
 }
 

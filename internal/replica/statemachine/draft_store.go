@@ -169,5 +169,5 @@ func (d *Data) readScript(store kv.Reader, digest script.Digest) (s Script, err 
 	if err != nil {
 		return s, fmt.Errorf("read a script: %w", err)
 	}
-	return Script{b[1:], b[0] == 1}, nil
+	return Script{b[1:], scriptClass(b[0]) != scriptUsedOnce}, nil
 }

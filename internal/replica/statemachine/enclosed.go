@@ -12,21 +12,14 @@ const (
 
 var skippedReply = []byte(request.Skipped)
 
-// evaluateEnclosed is like evaluate for an enclosed read. It returns nil if the read is not short. The leader counts the lookups of a read
-// that gets its reply.
+// evaluateEnclosed is like evaluate for an enclosed read. It returns nil if the read is not short.
 func (v *writeView) evaluateEnclosed(c *request.Command) []byte {
 	limit := v.work + maxEnclosedWork
-	v.maxWork, v.counting = limit, v.m.Leads
-	v.lookedUp, v.missed, v.scoped = 0, 0, scopedLookups{on: v.counting && v.m.Accesses.HasScopes(), spec: c.Spec}
+	v.maxWork = limit
 	reply := v.evaluate(c)
-	v.maxWork, v.counting = 0, false
+	v.maxWork = 0
 	if reply == nil || v.work > limit || len(reply) > maxEnclosedReply {
 		return nil
-	}
-	if !v.locked {
-		v.enterScope(nil)
-		v.m.Found += v.lookedUp - v.missed
-		v.m.Missed += v.missed
 	}
 	return reply
 }

@@ -121,6 +121,9 @@ func (e *Entry) append(dst []byte) []byte {
 	if !e.Publishing.empty() {
 		dst = e.Publishing.append(append(dst, headPublishing))
 	}
+	if e.Publishing.Counted != command.AllCounted {
+		dst = append(dst, headCounted, byte(e.Publishing.Counted))
+	}
 	if e.Keyspaces != nil {
 		dst = e.Keyspaces.Append(append(dst, headKeyspaces))
 	}
@@ -198,6 +201,12 @@ func decodeHead(r *codec.Reader) (Entry, error) {
 	if head == headPublishing {
 		publishing, head = decodePublishing(r), r.Byte()
 	}
+	if head == headCounted {
+		publishing.Counted, head = command.Counted(r.Byte()), r.Byte()
+		if publishing.Counted == command.AllCounted || publishing.Counted > command.SomeCounted {
+			r.Fail()
+		}
+	}
 	var marks *quota.Marks
 	if head == headKeyspaces {
 		marks, head = quota.DecodeMarks(r), r.Byte()
@@ -220,7 +229,8 @@ func decodeHead(r *codec.Reader) (Entry, error) {
 	if e.Kind > lastKind {
 		return Entry{}, format.Unknown(fmt.Sprintf("the kind %d of a log entry", e.Kind))
 	}
-	if r.Failed() || e.Kind < Write || marks != nil && e.Kind != Write && e.Kind != Eviction || (info != nil || !publishing.empty()) && e.Kind != Write {
+	if r.Failed() || e.Kind < Write || marks != nil && e.Kind != Write && e.Kind != Eviction ||
+		(info != nil || !publishing.empty() || publishing.Counted != command.AllCounted) && e.Kind != Write {
 		return Entry{}, ErrEntry
 	}
 	return e, nil
@@ -239,5 +249,6 @@ func IsOrdinary(b []byte) bool {
 		return false
 	}
 	kind := Kind(b[0] &^ headFlags)
-	return kind == Write || kind == Expiry || kind == Eviction || kind == SetHistory || b[0] == headKeyspaces || b[0] == headPublishing || b[0] == headInfo
+	return kind == Write || kind == Expiry || kind == Eviction || kind == SetHistory ||
+		b[0] == headKeyspaces || b[0] == headPublishing || b[0] == headCounted || b[0] == headInfo
 }

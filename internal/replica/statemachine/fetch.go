@@ -25,7 +25,7 @@ func (a *Applier) Fetch(r *ReadContext, f *txn.Fetch) (answer txn.Answer, err er
 	}
 	answer = txn.Answer{Basis: a.state.basis(), Time: r.Time, Finished: a.state.batch.finished}
 	if f := a.state.Format(); f.Has(format.BatchFormats) {
-		answer.Format = f
+		answer.Format, answer.Micros = f, a.state.Micros
 	}
 	for db := uint8(0); db < record.Databases && f.Reserve == txn.Whole; db++ {
 		stored := r.Databases.Stored(db)

@@ -11,7 +11,8 @@ import (
 type Lookups struct {
 	found, missed atomic.Uint64
 	Meter         growth.Meter // reads and writes
-	_             [16]byte
+	// Those of writes count apart, because they are no measure of the load of reads.
+	foundByWrites, missedByWrites atomic.Uint64
 }
 
 // add adds the lookups of one request. l may be nil.
@@ -29,3 +30,14 @@ func (l *Lookups) add(found, missed uint64) {
 
 // Load returns how many keys existed, and how many did not.
 func (l *Lookups) Load() (found, missed uint64) { return l.found.Load(), l.missed.Load() }
+
+// AddOfWrites adds the lookups of writes, scripts and transactions. l may be nil.
+func (l *Lookups) AddOfWrites(h Hits) {
+	if l != nil && h != (Hits{}) {
+		l.foundByWrites.Add(h.Found)
+		l.missedByWrites.Add(h.Missed)
+	}
+}
+
+// OfWrites returns the sum of AddOfWrites.
+func (l *Lookups) OfWrites() Hits { return Hits{l.foundByWrites.Load(), l.missedByWrites.Load()} }

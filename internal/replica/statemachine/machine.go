@@ -48,8 +48,9 @@ type ApplyContext struct {
 	// Index is the log index of the entry, and the version of the records that it writes.
 	Index uint64
 	// Time is the tablet time in milliseconds since 1970. Seed feeds the random choices of commands.
-	Time int64
-	Seed uint64
+	Time   int64
+	Seed   uint64
+	micros int64 // that of State
 	// MaxValue is the maximum size of a value in bytes.
 	MaxValue int
 	// Format is that of the State.
@@ -89,8 +90,10 @@ type ApplyContext struct {
 	MoreExpired bool
 	// Lookups counts the commands on several slots; it may be nil.
 	Lookups *Lookups
-	// Found and Missed are set by Apply if Leads is. They count the lookups of enclosed reads.
-	Found, Missed uint64
+	// readHits counts the lookups of enclosed reads if Leads is set, and writeHits those of the other commands.
+	readHits, writeHits Hits
+	// expired counts the expired keys that were replaced or deleted.
+	expired int
 	// CrossSlot is set by Apply if a command has used keys of several slots together.
 	CrossSlot bool
 	// Long records the sizes of long values; it may be nil. The effect of the entry must not depend on it.
@@ -119,8 +122,9 @@ type ApplyContext struct {
 	Events Events
 	// fieldBytes counts the lists of fields that were added to Events.
 	fieldBytes int
-	// receivers are those of the entry.
+	// receivers and counted are those of the entry.
 	receivers Receivers
+	counted   command.Counted
 }
 
 // Change is a change of a key, for the clients that wait for elements of its value or have it in a cache.
@@ -164,6 +168,7 @@ type savepoint struct {
 	collections uint64
 	events      int
 	deleted     int
+	expired     int
 	swapped     swappedDatabases
 	history     recorder.Mark
 }
@@ -178,7 +183,7 @@ func (m *ApplyContext) save(p *savepoint) {
 	p.changes, p.pages, p.size, p.kept = m.Tx.mark(), m.Tx.pages.journal.Mark(), m.Tx.size(), len(m.keptChanges)
 	p.databases, p.removed, p.swaps, p.collections, p.events = m.Databases, m.Removed, m.Swaps, m.Collections, len(m.Events)
 	p.sizes, p.tally = m.Sizes, m.tally.Mark()
-	p.deleted, p.swapped = len(m.deleted), m.swapped
+	p.deleted, p.swapped, p.expired = len(m.deleted), m.swapped, m.expired
 	if m.history != nil {
 		p.history = m.history.Mark()
 	}
@@ -191,7 +196,7 @@ func (m *ApplyContext) rollback(p savepoint) {
 	m.Tx.pages.journal.Rollback(p.pages)
 	m.Tx.rollback(p.changes)
 	m.Databases, m.Sizes, m.upper, m.Removed, m.Collections = p.databases, p.sizes, p.upper, p.removed, p.collections
-	m.Swaps, m.deleted, m.swapped = p.swaps, m.deleted[:p.deleted], p.swapped
+	m.Swaps, m.deleted, m.swapped, m.expired = p.swaps, m.deleted[:p.deleted], p.swapped, p.expired
 	m.rollbackKept(p.kept)
 	m.tally.Rollback(p.tally)
 	m.Events = m.Events[:p.events]
@@ -208,6 +213,8 @@ type ReadContext struct {
 	// Recorded is State.Time. Fields of hashes that had expired by then have expired for every later leader, so a read need not wait for
 	// their deletion. 0 means unknown.
 	Recorded int64
+	// Micros is State.Micros.
+	Micros int64
 	// Seed feeds the random choices of commands.
 	Seed uint64
 	// MaxValue is the maximum size of a value in bytes.

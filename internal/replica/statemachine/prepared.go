@@ -86,13 +86,13 @@ func IsStep(commands []request.Command) bool {
 	return len(commands) == 1 && commands[0].Spec != nil && commands[0].Spec.Route == eval.ToStep && len(commands[0].Args) == 2
 }
 
-// IsFinish returns the batch that commands finish.
-func IsFinish(commands []request.Command) (batch txn.ID, ok bool) {
+// IsFinish returns the message of commands that finish a batch.
+func IsFinish(commands []request.Command) (f txn.Finish, ok bool) {
 	if !IsStep(commands) || commands[0].Spec != txn.FinishCommand {
-		return batch, false
+		return f, false
 	}
 	f, err := txn.DecodeFinish(commands[0].Args[1])
-	return f.Batch, err == nil
+	return f, err == nil
 }
 
 // step applies a step. logTime is the tablet time before the entry.
@@ -128,8 +128,8 @@ func (a *Applier) step(e *Entry, logTime int64) (Result, error) {
 // prepare applies a txn.Prepare. It returns the log index of the locks, or 0 if it refuses the batch.
 func (a *Applier) prepare(d *Data, message []byte, logTime int64) (uint64, error) {
 	p, err := txn.DecodePrepare(message)
-	if err != nil {
-		return 0, err
+	if err != nil || p.Micros != 0 && !a.context.Format.Has(format.RisingTimes) {
+		return 0, txn.ErrDamaged
 	}
 	b := &a.state.batch
 	switch {
@@ -150,6 +150,9 @@ func (a *Applier) prepare(d *Data, message []byte, logTime int64) (uint64, error
 		}
 		b.locks = txn.NewLocks(&p, a.context.Index)
 		a.state.Time = max(a.state.Time, p.Time) // keys that the batch found expired stay so
+		if p.Micros > a.context.micros && microsFrom(a.state.Time, p.Micros) == p.Micros {
+			a.context.micros = p.Micros
+		}
 		if a.state.history.ID != 0 && a.context.Format.Has(format.BatchMoments) {
 			b.prepared = a.state.Time
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/zeebo/xxh3"
 )
@@ -14,6 +15,8 @@ import (
 type Publishing struct {
 	// Receivers has the replies to PUBLISH in scripts.
 	Receivers Receivers
+	// Counted tells which channels the leader has counted. It is zero without format.CountedMessages.
+	Counted command.Counted
 	// Messages are those of the batch that a Commit decides, for the next coordinator. Package notices encodes them.
 	Messages []byte
 }
@@ -31,7 +34,21 @@ func (v *writeView) Receivers(channel []byte, shard bool) int64 {
 	return int64(v.m.receivers[ChannelHash(channel, shard)])
 }
 
-// headPublishing is the first byte of an entry with a Publishing. The rest of the entry follows that. No kind has this number.
+// Counted implements command.Audience.
+func (v *writeView) Counted() command.Counted { return v.m.counted }
+
+// Receivers implements command.Audience.
+func (v *draftView) Receivers(channel []byte, shard bool) int64 {
+	if count := v.draft.cfg.Receivers; count != nil {
+		return count(channel, shard)
+	}
+	return 0
+}
+
+// headCounted is the first byte of an entry with a Publishing.Counted. That byte and the rest of the entry follow. No kind has this number.
+const headCounted = 0x1c
+
+// headPublishing is the first byte of an entry with Receivers or Messages. The rest of the entry follows them. No kind has this number.
 const headPublishing = 0x1e
 
 func (p *Publishing) empty() bool { return len(p.Receivers) == 0 && len(p.Messages) == 0 }

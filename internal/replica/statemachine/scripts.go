@@ -5,17 +5,31 @@ import (
 	"encoding/binary"
 	"errors"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/script"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
-// prefixScript begins the stored keys of scripts: 'p' slot (2 bytes) digest (20 bytes). The value is 1 if the tablet keeps
-// the script and 0 otherwise (1 byte), then the text, sealed.
+// prefixScript begins the stored keys of scripts: 'p' slot (2 bytes) digest (20 bytes). The value is the scriptClass
+// (1 byte), then the text, sealed.
 const prefixScript = 'p'
 
-// A tablet keeps at most this much in each sixteenth of its slots. Beyond it, a new script replaces others at random. All
-// replicas must replace the same ones, so these values are part of the log format.
+// scriptClass tells how a script has come to the tablet.
+type scriptClass byte
+
+const (
+	scriptUsedOnce scriptClass = iota
+	scriptKept                 // loaded or used again, before format.LoadedScripts
+	scriptLoaded
+	scriptUsedAgain
+)
+
+func (c scriptClass) mayBeLoaded() bool { return c == scriptKept || c == scriptLoaded }
+
+// A tablet keeps at most this much in each sixteenth of its slots. Beyond it, a new script replaces others at random. From
+// format.LoadedScripts on, loaded scripts have their own room, and twice as much, because digests do not spread evenly. All replicas
+// must replace the same scripts, so these values are part of the log format.
 const (
 	scriptGroups     = 16
 	maxGroupScripts  = 64
@@ -58,19 +72,25 @@ func (v *readView) NoteScript(string, int) {}
 
 // Script implements command.View.
 func (v *writeView) Script(d script.Digest) (text []byte, kept bool) {
+	text, class := v.scriptOf(d)
+	return text, class != scriptUsedOnce
+}
+
+// scriptOf returns a stored script. Its text is nil if the tablet does not know it.
+func (v *writeView) scriptOf(d script.Digest) (text []byte, class scriptClass) {
 	k := v.data.scriptKey(d)
 	b := v.m.Tx.Get(k)
 	if b == nil {
-		return nil, false
+		return nil, scriptUsedOnce
 	}
 	if !v.verified.has(d, b) {
 		if _, err := kv.Unseal(k, b); err != nil {
 			v.m.Tx.fail(err)
-			return nil, false
+			return nil, scriptUsedOnce
 		}
 		v.verified[d[0]%byte(len(v.verified))] = b
 	}
-	return b[1 : len(b)-sealSize], b[0] == 1
+	return b[1 : len(b)-sealSize], scriptClass(b[0])
 }
 
 // verifiedScripts holds stored scripts whose checksums were right, by their digests. A script may be longer than all that it writes.
@@ -86,23 +106,49 @@ func (s *verifiedScripts) has(d script.Digest, sealed []byte) bool {
 type storedScript struct {
 	key  []byte
 	size int
-	kept bool
 }
 
 // StoreScript implements command.View.
 func (v *writeView) StoreScript(d script.Digest, text []byte, keep bool) {
-	k := v.data.scriptKey(d)
+	class := scriptUsedOnce
+	if !v.Format().Has(format.LoadedScripts) {
+		if keep {
+			class = scriptKept
+		}
+	} else if _, kept := v.Script(d); kept { // it was loaded while the coordinator evaluated it
+		return
+	} else if keep {
+		class = scriptUsedAgain
+	}
+	v.storeScript(d, text, class)
+}
+
+// LoadScript implements command.Loader.
+func (v *writeView) LoadScript(d script.Digest, text []byte) {
+	if _, class := v.scriptOf(d); class != scriptLoaded {
+		v.storeScript(d, text, scriptLoaded)
+	}
+}
+
+// storeScript stores a script. If its group is full, it first removes others that share their room with it.
+func (v *writeView) storeScript(d script.Digest, text []byte, class scriptClass) {
+	k, apart := v.data.scriptKey(d), v.Format().Has(format.LoadedScripts)
+	maxScripts, maxSize, expendable := maxGroupScripts, maxGroupTextSize, scriptUsedOnce
+	if class == scriptLoaded {
+		maxScripts, maxSize, expendable = 2*maxScripts, 2*maxSize, scriptKept
+	}
 	var others []storedScript
-	once, size := 0, len(text) // others[:once] were used only once
+	first, size := 0, len(text) // others[:first] are expendable
 	from, to := v.data.scriptGroup(k)
 	err := v.m.Tx.Scan(from, to, func(key, value []byte) bool {
-		if bytes.Equal(key, k) {
+		other := scriptClass(value[0])
+		if bytes.Equal(key, k) || apart && other.mayBeLoaded() != class.mayBeLoaded() {
 			return true
 		}
-		others = append(others, storedScript{bytes.Clone(key), len(value), value[0] == 1})
-		if last := len(others) - 1; !others[last].kept {
-			others[once], others[last] = others[last], others[once]
-			once++
+		others = append(others, storedScript{bytes.Clone(key), len(value)})
+		if last := len(others) - 1; other == expendable {
+			others[first], others[last] = others[last], others[first]
+			first++
 		}
 		size += len(value)
 		return true
@@ -111,21 +157,18 @@ func (v *writeView) StoreScript(d script.Digest, text []byte, keep bool) {
 		v.m.Tx.fail(err)
 		return
 	}
-	for len(others) > 0 && (len(others) >= maxGroupScripts || size > maxGroupTextSize) {
+	for len(others) > 0 && (len(others) >= maxScripts || size > maxSize) {
 		among := len(others)
-		if once > 0 {
-			among = once
-			once--
+		if first > 0 {
+			among = first
+			first--
 		}
 		i := int(v.Random() % uint64(among))
 		v.m.Tx.Delete(others[i].key)
 		size -= others[i].size
 		others = append(others[:i], others[i+1:]...)
 	}
-	value := append(make([]byte, 0, 1+len(text)), 0)
-	if keep {
-		value[0] = 1
-	}
+	value := append(make([]byte, 0, 1+len(text)), byte(class))
 	v.m.Tx.Set(k, kv.Seal(k, append(value, text...)))
 	v.written += len(text)
 }
@@ -146,7 +189,7 @@ func (v *readView) Script(d script.Digest) (text []byte, kept bool) {
 		}
 		return nil, false
 	}
-	return b[1:], b[0] == 1
+	return b[1:], scriptClass(b[0]) != scriptUsedOnce
 }
 
 // StoreScript implements command.View. Like Put, it panics.

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/request"
@@ -150,5 +151,60 @@ func TestTabletKeepsScriptsThatAreUsedAgain(t *testing.T) {
 	}
 	if stored > scriptGroups*maxGroupScripts || stored < scriptGroups*maxGroupScripts/2 {
 		t.Errorf("%d scripts are stored", stored)
+	}
+}
+
+// A program loads its scripts once, and then sends only their digests. They stay beside any number of other texts, also if they were
+// loaded in format 7, and the stated 1,024 fit.
+func TestLoadedScriptsStay(t *testing.T) {
+	r := newScriptReplica(t, allSlots)
+	var loaded []string
+	load := func(n int) {
+		for range n {
+			text := fmt.Sprintf("return %d -- loaded", len(loaded))
+			loaded = append(loaded, script.DigestOf(text).String())
+			r.do("_loadscript", text)
+		}
+	}
+	load(40)
+	r.state.raised = format.LoadedScripts.Since
+	load(1024 - 40)
+	for i := range 2000 {
+		text := fmt.Sprint("return ", i)
+		r.do("EVAL", text, "0")
+		r.do("EVALSHA", script.DigestOf(text).String(), "0")
+		r.do("_loadscript", text+" -- of another tablet", command.UsedAgain)
+	}
+	for i, sha := range loaded {
+		if got := r.do("EVALSHA", sha, "0"); got != fmt.Sprint(":", i) {
+			t.Fatalf("script %d: %q", i, got)
+		}
+	}
+	load(2000)
+	stored := 0
+	from, to := scriptRange(0, slot.Count-1)
+	if err := r.store.Scan(from, to, func(_, _ []byte) bool { stored++; return true }); err != nil || stored != 3*scriptGroups*maxGroupScripts {
+		t.Errorf("%d scripts are stored: %v", stored, err)
+	}
+}
+
+// A script needs the coordinator only if it may act on a count that its entry lacks.
+func TestOnlyAnUncountedReplyIsRefused(t *testing.T) {
+	for text, refused := range map[string]bool{
+		"return redis.call('publish', 'room:' .. ARGV[1], 1)":                                   true,
+		"if redis.pcall('spublish', 'room:' .. ARGV[1], 1) > 0 then return 1 end":               true,
+		"return pcall(redis.call, 'publish', 'room:' .. ARGV[1], 1)":                            true,
+		"return redis.call('pub' .. 'lish', ARGV[1], 1)":                                        true,
+		"redis.call('publish', 'room:' .. ARGV[1], 1)":                                          false,
+		"local function say(c) return redis.call('publish', c, 1) end say('room:' .. ARGV[1])":  false,
+		"return redis.call('publish', ARGV[1], 1) + redis.call('publish', 'room:with name', 1)": false,
+	} {
+		for _, counted := range []command.Counted{command.AllCounted, command.GivenCounted} {
+			e := Entry{Kind: Write, Publishing: Publishing{Counted: counted}, Commands: []request.Command{words("EVAL", text, "0", "7")}}
+			reply := newPart(t).apply(e).Replies[0]
+			if _, got := command.ParseMissing(reply); got != (refused && counted == command.GivenCounted) || reply[0] == '-' {
+				t.Errorf("%s answers %q in an entry with Counted %d", text, reply, counted)
+			}
+		}
 	}
 }

@@ -21,6 +21,7 @@ const maxShareWork = 16 << 20
 
 // EvaluateShare evaluates the commands of a share over the applied state, which r describes. It returns the Prepare without its batch,
 // and the Result without its index. If the share is refused, the Prepare is nil. The error is that of the store.
+// It sets Found and Missed of r, which count only if the batch is committed.
 func (a *Applier) EvaluateShare(r *ReadContext, s *txn.Share, commands []txn.Shared) (*txn.Prepare, txn.Result, error) {
 	result := txn.Result{Finished: a.state.batch.finished}
 	data, ok := a.machine.(*Data)
@@ -78,6 +79,8 @@ func (d *Draft) evaluateShare(s *txn.Share, commands []txn.Shared, source *table
 		}
 		var out txn.Output
 		out.Reply, _ = d.Evaluate(&c.Command, at) // the source never guesses
+		source.view.r.Found += d.hits.Found
+		source.view.r.Missed += d.hits.Missed
 		if common && d.askedTime {
 			result.Time = source.view.now
 		}

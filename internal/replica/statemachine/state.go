@@ -22,6 +22,8 @@ type State struct {
 	// TimeSets counts how often the tablet time was set (SetTime). An entry with a different count comes from a leader that
 	// did not know of the latest setting, so its time is ignored.
 	TimeSets uint64 `split:"copy"`
+	// Micros is the latest answer to TIME in a write, in microseconds since 1970, or 0. See micros.go.
+	Micros int64 `split:"copy"`
 	// Databases maps the databases of clients to those of stored keys.
 	Databases DatabaseOrder `split:"copy"`
 	// Sizes may be too high after damaged records were replaced or deleted.
@@ -107,8 +109,8 @@ const withHistory = 1 << 31
 
 // AppendPartition appends the encoded partition: the first slot and the end of the slots; log index of the CountSplit,
 // first slot of the upper half, databases whose keys were all deleted since (a set as in Counts), changes of the
-// sizes, layout, slots in which keys are kept together, unless the format is 1: the format, the role unless it is 0, the Swaps, the batchState,
-// the number of parked sessions and the hintState. Numbers are uvarint.
+// sizes, layout, slots in which keys are kept together, unless the format is 1: the format, the role and Micros unless they are 0, the Swaps,
+// the batchState, the number of parked sessions and the hintState. Numbers are uvarint.
 func (s *State) AppendPartition(dst []byte) []byte {
 	u := &s.upper
 	for _, v := range [...]uint64{uint64(s.slots.First), uint64(s.slots.End), u.begun, uint64(u.first), uint64(u.cleared)} {
@@ -126,9 +128,15 @@ func (s *State) AppendPartition(dst []byte) []byte {
 		if s.role != 0 {
 			flagged |= withRole
 		}
+		if s.Micros != 0 {
+			flagged |= withMicros
+		}
 		dst = binary.AppendUvarint(dst, uint64(flagged))
 		if flagged&withRole != 0 {
 			dst = binary.AppendUvarint(dst, uint64(s.role))
+		}
+		if flagged&withMicros != 0 {
+			dst = binary.AppendUvarint(dst, uint64(s.Micros))
 		}
 		if flagged&withTally != 0 {
 			dst = s.tally.Append(dst)
@@ -159,6 +167,12 @@ func (s *State) DecodePartition(r *codec.Reader) {
 		if s.raised&withRole != 0 {
 			s.raised, s.role = s.raised&^withRole, role.Role(r.Uvarint())
 			if s.role < 1 || s.role > role.Max {
+				r.Fail()
+			}
+		}
+		if s.raised&withMicros != 0 {
+			s.raised, s.Micros = s.raised&^withMicros, int64(r.Uvarint())
+			if s.Micros == 0 {
 				r.Fail()
 			}
 		}

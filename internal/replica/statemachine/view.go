@@ -20,6 +20,7 @@ import (
 type view struct {
 	data     *Data
 	now      int64
+	micros   int64           // the answer to TIME of the current script or transaction, or 0
 	selected uint8           // the selected database
 	db       record.Database // its number in stored keys
 	newPlace bool            // a key with two places is looked for in the new one

@@ -124,7 +124,7 @@ func (g *Group) applyNormal(l *lane, raw *pb.Entry, allowance *statemachine.Allo
 		g.failure = r.Failure
 	}
 	if g.leading {
-		l.expired += r.Expired
+		l.expired += r.Expired + r.FoundExpired
 	}
 	if e.Kind != statemachine.Dismissal {
 		g.cut.last = nil

@@ -99,6 +99,9 @@ func (g *Group) Time(now time.Duration) int64 { return g.clock.Now(now) }
 // Recorded returns the tablet time of the last applied entry.
 func (g *Group) Recorded() int64 { return g.head.state.Time }
 
+// LatestMicros returns the latest answer to TIME in an applied entry, in microseconds.
+func (g *Group) LatestMicros() int64 { return g.head.state.Micros }
+
 // Micros is like Time, in microseconds.
 func (g *Group) Micros(now time.Duration) int64 { return g.clock.Micros(now) }
 

@@ -27,6 +27,14 @@ type locking struct {
 	finishAt  kv.Position
 	// awaited is set from when a read, a Cut or another entry needs the tablet without locks, until a reservation finds it so.
 	awaited bool
+	// share is the latest one that this replica has evaluated.
+	share evaluatedShare
+}
+
+// evaluatedShare holds the lookups of a share, which count once its batch is committed.
+type evaluatedShare struct {
+	batch txn.ID
+	hits  statemachine.Hits
 }
 
 // Locks returns the keys that a prepared batch of transactions has locked as of the last applied entry, or nil.
@@ -52,8 +60,14 @@ func (g *Group) noteFinish(commands []request.Command) {
 	if g.Locks() == nil {
 		return
 	}
-	if batch, ok := statemachine.IsFinish(commands); ok {
-		g.locking.finishing, g.locking.finishAt = batch, kv.Position{Index: g.lastIndex(), Term: g.term}
+	f, ok := statemachine.IsFinish(commands)
+	if !ok {
+		return
+	}
+	g.locking.finishing, g.locking.finishAt = f.Batch, kv.Position{Index: g.lastIndex(), Term: g.term}
+	if f.Committed && f.Batch == g.locking.share.batch {
+		g.cfg.Lookups.AddOfWrites(g.locking.share.hits)
+		g.locking.share = evaluatedShare{}
 	}
 }
 
@@ -90,9 +104,13 @@ func (g *Group) Fetch(now time.Duration, f *txn.Fetch) (txn.Answer, error) {
 }
 
 // EvaluateShare calls that of the Applier on the applied state. The caller must pass a damage error to NoteCorruption.
-func (g *Group) EvaluateShare(now time.Duration, s *txn.Share, commands []txn.Shared) (*txn.Prepare, txn.Result, error) {
+func (g *Group) EvaluateShare(now time.Duration, batch txn.ID, s *txn.Share, commands []txn.Shared) (*txn.Prepare, txn.Result, error) {
 	r := g.readContext(now)
-	return g.applier.EvaluateShare(&r, s, commands)
+	p, result, err := g.applier.EvaluateShare(&r, s, commands)
+	if p != nil {
+		g.locking.share = evaluatedShare{batch, statemachine.Hits{Found: r.Found, Missed: r.Missed}}
+	}
+	return p, result, err
 }
 
 // awaitUnlock lets a read wait that has met locks. Only the leader knows when it ends.

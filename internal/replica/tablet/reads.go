@@ -172,7 +172,7 @@ func (g *Group) readContext(now time.Duration) statemachine.ReadContext {
 	return statemachine.ReadContext{
 		State: g.cfg.Store, Time: g.clock.Now(now), Recorded: g.head.state.Time, Seed: uint64(now) ^ g.reads.contexts<<40, MaxValue: g.cfg.MaxValue,
 		Databases: g.head.state.Databases, Sizes: &g.head.state.Sizes, Removed: g.head.state.Removed, Swaps: g.Swaps(), Format: g.Format(),
-		Locks: g.Locks(), Lookups: g.cfg.Lookups, Known: g.cfg.Long, Accesses: g.cfg.Accesses.Accesses(),
+		Locks: g.Locks(), Lookups: g.cfg.Lookups, Known: g.cfg.Long, Accesses: g.cfg.Accesses.Accesses(), Micros: g.head.state.Micros,
 	}
 }
 

@@ -84,7 +84,7 @@ func TestWhichEntriesAreDerived(t *testing.T) {
 	ordinary := []statemachine.Kind{statemachine.Write, statemachine.Expiry, statemachine.Eviction, statemachine.SetHistory}
 	for _, f := range []format.Number{format.Oldest, format.Number(2)} {
 		g.head.state.RaiseFormat(f)
-		for kind := range statemachine.Kind(29) { // 29 begins an entry with Info, 30 one with Publishing, and 31 one with Keyspaces
+		for kind := range statemachine.Kind(28) { // 29 begins an entry with Info, 28 and 30 one with Publishing, and 31 one with Keyspaces
 			want := f == format.Number(2) && slices.Contains(ordinary, kind)
 			entries := []statemachine.Entry{{Kind: kind}, {Kind: kind, Full: true}, {Kind: kind, ScriptLimit: 7}, {Kind: kind, Memory: 7}}
 			if kind == statemachine.Write || kind == statemachine.Eviction {
@@ -92,6 +92,7 @@ func TestWhichEntriesAreDerived(t *testing.T) {
 			}
 			if kind == statemachine.Write {
 				entries = append(entries, statemachine.Entry{Kind: kind, Publishing: statemachine.Publishing{Receivers: statemachine.Receivers{1: 1}}})
+				entries = append(entries, statemachine.Entry{Kind: kind, Publishing: statemachine.Publishing{Counted: command.GivenCounted}})
 				entries = append(entries, statemachine.Entry{Kind: kind, Info: &command.InfoSettings{MaxMemory: 1}})
 			}
 			for _, e := range entries {

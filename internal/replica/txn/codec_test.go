@@ -42,10 +42,10 @@ func again(kind uint8, b []byte) ([]byte, error) {
 func examples() [][]byte {
 	id, key, within, basis := ID{3, 1 << 40}, Key{15, "key", true, 0}, Range{"a", "b"}, Basis{16384, 2, 3, 4}
 	r, elements := &record.Record{Kind: record.Hash, ExpireAt: 5, Version: 6, Value: []byte("v")}, []Element{{[]byte("k"), []byte("v")}}
-	p := &Prepare{id, 1, basis, 7, 8, false, []Check{{key, true, true, 9}}, []byte("changes")}
+	p := &Prepare{id, 1, basis, 7, 8, false, []Check{{key, true, true, 9}}, []byte("changes"), 0}
 	return [][]byte{
 		(&Fetch{id, Whole, []Want{{Neighbours, key, within, true, 100}, {Key: Key{15, "stranded", false, 16384}}}, nil}).Append(nil),
-		(&Answer{basis, 7, 8, 9, 3, []Size{{2, 1}}, []Found{{r, false, 6, within, elements}}, 0}).Append(nil),
+		(&Answer{basis, 7, 8, 9, 3, []Size{{2, 1}}, []Found{{r, false, 6, within, elements}}, 0, 0}).Append(nil),
 		p.Append(nil),
 		(&Changes{7, 5, []Change{{key, r, OldElements, []Edit{{DeleteRange, []byte("a"), []byte("b")}}, 0}}, [][2]uint8{{1, 2}}, true, elements, []Stamp{{16383, []byte("name")}}, 1 << 15, []byte("share")}).Append(nil),
 		Finish{id, true, nil}.Append(nil),
@@ -80,6 +80,18 @@ func TestAnAnswerNamesItsShortRecords(t *testing.T) {
 		if _, err := DecodeAnswer(append(sent.Append(nil), index)); err == nil {
 			t.Errorf("there is no record %d, and it is short", index)
 		}
+	}
+}
+
+// TIME rises across tablets only if both messages carry it.
+func TestMicrosTravelWithABatch(t *testing.T) {
+	found := []Found{{Record: &record.Record{Kind: record.String}, Short: true}}
+	a, err := DecodeAnswer((&Answer{Basis: Basis{End: 1}, Found: found, Format: 8, Micros: 7001}).Append(nil))
+	if err != nil || a.Micros != 7001 || !a.Found[0].Short {
+		t.Errorf("%+v, %v", a, err)
+	}
+	if p, err := DecodePrepare((&Prepare{Basis: Basis{End: 1}, Micros: 7001}).Append(nil)); err != nil || p.Micros != 7001 {
+		t.Errorf("%+v, %v", p, err)
 	}
 }
 

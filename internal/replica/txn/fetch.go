@@ -125,6 +125,8 @@ type Answer struct {
 	Found []Found
 	// Format is the format of the tablet. It is 0, and not encoded, in a format without format.BatchFormats.
 	Format format.Number
+	// Micros is the tablet's latest answer to TIME. It is encoded only in a format with format.RisingTimes.
+	Micros int64
 }
 
 // TabletFormat returns the format of the tablet that has answered.
@@ -159,6 +161,9 @@ func (a *Answer) Append(dst []byte) []byte {
 	}
 	if a.Format != 0 {
 		dst = appendNumbers(dst, uint64(a.Format))
+		if a.Format.Has(format.RisingTimes) {
+			dst = appendNumbers(dst, uint64(a.Micros))
+		}
 		for i := range a.Found {
 			if a.Found[i].Short {
 				dst = appendNumbers(dst, uint64(i))
@@ -190,6 +195,9 @@ func DecodeAnswer(b []byte) (Answer, error) {
 	if len(r.Rest()) > 0 {
 		if a.Format = format.Number(r.Uvarint32()); !a.Format.Has(format.BatchFormats) {
 			r.Fail()
+		}
+		if a.Format.Has(format.RisingTimes) {
+			a.Micros = int64(r.Uvarint())
 		}
 	}
 	for len(r.Rest()) > 0 && !r.Failed() {

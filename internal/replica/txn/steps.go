@@ -24,6 +24,8 @@ type Prepare struct {
 	Checks []Check
 	// Changes is a part of the encoded Changes.
 	Changes []byte
+	// Micros is an answer to TIME that later ones of the tablet have to exceed. It needs format.RisingTimes, and is encoded only if it is not 0.
+	Micros int64
 }
 
 // Check says what a batch has read under a key.
@@ -43,7 +45,11 @@ func (p *Prepare) Append(dst []byte) []byte {
 	for _, c := range p.Checks {
 		dst = appendNumbers(c.Key.append(dst), bit(c.Present), bit(c.Versioned), c.Version)
 	}
-	return codec.AppendBlob(dst, p.Changes)
+	dst = codec.AppendBlob(dst, p.Changes)
+	if p.Micros != 0 {
+		dst = appendNumbers(dst, uint64(p.Micros))
+	}
+	return dst
 }
 
 // DecodePrepare decodes the output of Prepare.Append, which it aliases.
@@ -52,6 +58,11 @@ func DecodePrepare(b []byte) (Prepare, error) {
 	p := Prepare{Batch: DecodeID(&r), Part: r.Uvarint32(), Basis: decodeBasis(&r), Time: int64(r.Uvarint()), Applied: r.Uvarint(), Whole: decodeBool(&r)}
 	p.Checks = decodeList(&r, func() Check { return Check{decodeKey(&r), decodeBool(&r), decodeBool(&r), r.Uvarint()} })
 	p.Changes = r.Blob()
+	if len(r.Rest()) > 0 {
+		if p.Micros = int64(r.Uvarint()); p.Micros == 0 {
+			r.Fail()
+		}
+	}
 	return p, end(&r)
 }
 

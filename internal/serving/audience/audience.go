@@ -4,7 +4,10 @@
 // entry records the numbers. The leader does not know yet which channels the script will use. It takes the keys, the string literals
 // and the arguments, if one of them is the word PUBLISH or SPUBLISH. It asks no other node.
 //
-// Concurrency: One goroutine uses a Counter. The package is pure.
+// If a script uses the reply for any other channel, the tablet refuses it, and the coordinator runs it. Only one node evaluates it
+// there, so it can count on demand.
+//
+// Concurrency: One goroutine uses a Counter. Another one may call the result of OnDemand. The package is pure.
 package audience
 
 import (
@@ -20,10 +23,9 @@ import (
 )
 
 const (
-	// maxName is the length of the longest channel that is counted.
-	maxName = 1024
-	// maxLiterals bounds the different literals of a script that are counted.
-	maxLiterals = 512
+	// maxName is the length of the longest channel that is counted in advance, and maxLiterals bounds the different literals of a script.
+	// They include all words for which script.Run.IsGiven holds.
+	maxName, maxLiterals = lua.MaxLiteral, lua.MaxLiterals
 	// The work for one script and for one entry, about in compared bytes. Each name costs at least nameWork.
 	scriptWork, entryWork, nameWork = 1 << 18, 1 << 23, 128
 	// maxKnown bounds the memory for the literals of all scripts. Each script and each literal counts itemBytes more.
@@ -76,13 +78,25 @@ type tally struct {
 	subscriptions Subscriptions
 	receivers     statemachine.Receivers
 	counted       map[uint64]bool
-	budget        int // of the present script
+	budget        int  // of the present script
+	incomplete    bool // a key, an argument or a literal may be left out
 }
 
-// Count returns the receivers for the scripts among some commands.
-func (c *Counter) Count(commands []request.Command, programs Programs) statemachine.Receivers {
+// OnDemand returns a function that counts the receivers for one batch of the coordinator. All its passes get the same numbers.
+func (c *Counter) OnDemand() func(channel []byte, shard bool) int64 {
+	t := tally{subscriptions: c.Subscriptions, budget: entryWork}
+	return func(channel []byte, shard bool) int64 {
+		if t.subscriptions != nil {
+			t.count(channel, shard)
+		}
+		return int64(t.receivers[statemachine.ChannelHash(channel, shard)])
+	}
+}
+
+// Count returns the receivers for the scripts among some commands, and which of their channels it has counted.
+func (c *Counter) Count(commands []request.Command, programs Programs) (statemachine.Receivers, command.Counted) {
 	if c.Subscriptions == nil || !hasScripts(commands) || !c.Subscriptions.HasSubscribers() {
-		return nil
+		return nil, command.AllCounted
 	}
 	t, left := tally{subscriptions: c.Subscriptions}, entryWork
 	for i := range commands {
@@ -93,12 +107,17 @@ func (c *Counter) Count(commands []request.Command, programs Programs) statemach
 				c.learn(script.DigestOf(args[1]), func() []byte { return args[1] })
 			case s.IsScript() && s.IsWrite() && len(args) >= s.First && !isSilent(s, args):
 				t.budget = scriptWork
-				t.addScript(c.sourceOf(s, args[1], programs), s, args)
+				text := c.sourceOf(s, args[1], programs)
+				t.addScript(text, s, args)
+				t.incomplete = t.incomplete || t.budget <= 0 || text == unknown
 				left -= scriptWork - t.budget
 			}
 		})
 	}
-	return t.receivers
+	if t.incomplete || left <= 0 {
+		return t.receivers, command.SomeCounted
+	}
+	return t.receivers, command.GivenCounted
 }
 
 var loadScript = command.Find([]byte("_loadscript"))
@@ -145,21 +164,27 @@ func (t *tally) addScript(text *source, s *eval.Spec, args [][]byte) {
 	for _, names := range [...][][]byte{keys, text.literals, args[s.First+len(keys):]} {
 		for i := 0; i < len(names) && t.budget > 0; i++ {
 			if calls.plain {
-				t.add(pubsub.Channel, names[i])
+				t.add(names[i], false)
 			}
 			if calls.shard {
-				t.add(pubsub.Shard, names[i])
+				t.add(names[i], true)
 			}
 		}
 	}
 }
 
-func (t *tally) add(kind pubsub.Kind, channel []byte) {
+func (t *tally) add(channel []byte, shard bool) {
 	t.budget--
-	if len(channel) > maxName {
-		return
+	if len(channel) <= maxName {
+		t.count(channel, shard)
 	}
-	hash := statemachine.ChannelHash(channel, kind == pubsub.Shard)
+}
+
+func (t *tally) count(channel []byte, shard bool) {
+	kind, hash := pubsub.Channel, statemachine.ChannelHash(channel, shard)
+	if shard {
+		kind = pubsub.Shard
+	}
 	if t.counted[hash] {
 		t.budget -= len(channel)
 		return

@@ -50,7 +50,7 @@ func TestChannelsOfScriptsAreCounted(t *testing.T) {
 		"eval|redis.call('get',KEYS[1]) -- 'publish'|1|news": 0,
 	} {
 		c := Counter{Subscriptions: hub}
-		got := c.Count(commandOf(strings.Split(line, "|")...), func(read func(eval.View)) { read(v) })
+		got, _ := c.Count(commandOf(strings.Split(line, "|")...), func(read func(eval.View)) { read(v) })
 		if n := got[statemachine.ChannelHash([]byte("news"), false)]; n != want {
 			t.Errorf("%s counts %d receivers, want %d", line, n, want)
 		}
@@ -81,8 +81,9 @@ func FuzzCount(f *testing.F) {
 			words = append(words, fmt.Sprint(i))
 		}
 		c := Counter{Subscriptions: hub}
-		if n := len(c.Count(commandOf(words...), nil)); n == 0 || n > scriptWork/nameWork {
-			t.Errorf("%d channels are counted", n)
+		receivers, counted := c.Count(commandOf(words...), nil)
+		if n := len(receivers); n == 0 || n > scriptWork/nameWork || n < int(args) && counted != command.SomeCounted {
+			t.Errorf("%d of %d channels are counted, and the entry says %d", n, args, counted)
 		}
 	})
 }

@@ -94,9 +94,6 @@ func (c *Coordinator) begin() {
 		b.format = max(b.format, statemachine.Needs(p.commands))
 	}
 	cfg.Format, b.data.sparing = b.format, b.format.Has(format.NeededValues)
-	if !divided {
-		cfg.Receivers = b.receivers()
-	}
 	b.draft = statemachine.NewDraft(cfg)
 	if divided {
 		b.sendShares(&cfg)
@@ -211,7 +208,7 @@ func (b *batch) blame(problem string) {
 // fetched goes on when all answers are there.
 func (b *batch) fetched() {
 	if b.passes > 0 {
-		b.confirmed = b.data.firstWrong(b.incomplete)
+		b.confirmed = b.firstEarly(b.data.firstWrong(b.incomplete))
 	}
 	tooLarge, tooSlow := b.data.bytes > b.data.maxBytes, b.passes >= maxPasses && time.Duration(b.work) > scriptsPerCommand*time.Duration(b.scriptLimit)*time.Millisecond
 	now := b.c.node.Now

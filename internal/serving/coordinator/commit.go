@@ -116,6 +116,9 @@ func (b *batch) prepare() {
 			return true
 		}
 		first := txn.Prepare{Batch: b.id, Basis: p.first.Basis, Time: p.first.Time, Whole: b.data.usedAll, Checks: checks}
+		if b.format.Has(format.RisingTimes) {
+			first.Micros = b.microsFor(p)
+		}
 		if b.data.scanned {
 			first.Applied = p.first.Applied
 		}
@@ -251,6 +254,9 @@ func (b *batch) decided(k *call) {
 	}
 	c.cache.trim(b.data)
 	c.stats.Batches++
+	for i := range b.items {
+		c.stats.Hits.Add(b.items[i].lookups)
+	}
 	parallel := 0
 	for i, p := range b.requests {
 		done := p.commands[:len(b.committed[i].Replies)-1]

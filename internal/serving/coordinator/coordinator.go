@@ -33,8 +33,6 @@ type Host interface {
 	Submit(r *request.Request)
 	// Draft returns the configuration of a draft, without Source, Slots and Layout.
 	Draft() statemachine.DraftConfig
-	// Receivers counts the receivers for the scripts among some commands. g leads tablet 0.
-	Receivers(g *tablet.Group, commands []request.Command) statemachine.Receivers
 	// Committed publishes the messages of a batch, and returns them if their delivery has to be awaited. failure is the cause of an internal
 	// error in a reply, or nil.
 	Committed(events statemachine.Events, failure error) *notices.Batch

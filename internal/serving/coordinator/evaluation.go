@@ -55,6 +55,9 @@ type item struct {
 	last  bool   // the later commands of its request are not executed
 	parts []*part
 	work  int
+	// The latest answer to TIME before and after the command.
+	microsBefore, micros int64
+	lookups              statemachine.Hits
 }
 
 // wantDeclared asks for the keys that the commands name. A key takes its memory before it is fetched. So a command with too many keys is
@@ -158,7 +161,9 @@ func (e *evaluation) cut(n int) {
 // evaluate evaluates an item. It returns false if the command has ended early, after a guess.
 func (e *evaluation) evaluate(i int) (complete bool) {
 	it, u := &e.items[i], &e.data.command
-	it.reply, it.last, it.parts, it.work = nil, true, nil, 0
+	it.reply, it.last, it.parts, it.work, it.lookups = nil, true, nil, 0, statemachine.Hits{}
+	it.microsBefore = e.microsBefore(i)
+	it.micros = it.microsBefore
 	if i > 0 && e.items[i-1].request == it.request && e.items[i-1].last {
 		return true
 	}
@@ -185,7 +190,7 @@ func (e *evaluation) evaluate(i int) (complete bool) {
 		e.data.lookAhead(&e.data.guesses[guesses], it.command.Args)
 	}
 	e.data.heard = heard{}
-	it.work = e.draft.Work()
+	it.work, it.micros = e.draft.Work(), e.draft.Micros()
 	e.needsAll = u.needsAll && !e.data.all && len(e.data.silent) == 0
 	switch memory := e.draft.Memory(); {
 	case u.refused || u.needsAll && !e.data.all:
@@ -200,7 +205,7 @@ func (e *evaluation) evaluate(i int) (complete bool) {
 		reply = append(make([]byte, 0, len(reply)), reply...)
 	}
 	_, it.last = command.ParseMissing(reply)
-	it.reply, it.parts = reply, u.parts
+	it.reply, it.parts, it.lookups = reply, u.parts, e.draft.Hits()
 	return complete
 }
 
@@ -227,7 +232,7 @@ func (e *evaluation) circumstances(i int) (at statemachine.Circumstances, room r
 		at.Time, room = e.data.time, e.data.room
 	}
 	at.Seed, at.Full = e.seed+uint64(i), room == request.DiskFull || room == request.OutOfMemory
-	at.Writer = e.items[i].request.id.Origin(0)
+	at.Writer, at.Micros = e.items[i].request.id.Origin(0), e.items[i].microsBefore
 	return at, room
 }
 

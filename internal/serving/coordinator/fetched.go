@@ -42,6 +42,8 @@ type fetched struct {
 	// time and room are those of tablet 0, for commands without keys.
 	time int64
 	room request.Outcome
+	// micros is the highest txn.Answer.Micros of the tablets.
+	micros int64
 	// sparing is set if records may lack their values. spared counts the wants that permit it.
 	sparing bool
 	spared  int
@@ -422,7 +424,7 @@ var errConflict = errors.New("the data has changed")
 // learn adds a tablet's answer to wants. It leaves the wants that remain in the part.
 func (f *fetched) learn(p *part, wants []txn.Want, a *txn.Answer, cache *cache) error {
 	if p.first == nil {
-		p.first = a
+		p.first, f.micros = a, max(f.micros, a.Micros)
 	}
 	if a.Basis != p.first.Basis || len(a.Found) > len(wants) || f.all && len(a.Sizes) != record.Databases {
 		return errConflict

@@ -3,21 +3,8 @@ package coordinator
 import (
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/cluster/pubsub"
-	"github.com/quorddb/quord/internal/redis/request"
-	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/serving/notices"
 )
-
-// receivers returns the replies to PUBLISH for the scripts of the batch. They stay the same in all passes.
-func (b *batch) receivers() statemachine.Receivers {
-	var scripts []request.Command
-	for i := range b.items {
-		if cmd := b.items[i].command; cmd.MayPublish() {
-			scripts = append(scripts, *cmd)
-		}
-	}
-	return b.c.host.Receivers(b.c.group, scripts)
-}
 
 // messages returns the messages of the batch for the entry of its commit, from which the next coordinator can repeat them.
 func (b *batch) messages() []byte {

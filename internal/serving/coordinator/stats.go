@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/script"
+	"github.com/quorddb/quord/internal/replica/statemachine"
 )
 
 const (
@@ -27,6 +28,8 @@ type Stats struct {
 	Conflicts, Timeouts uint64
 	// Divided counts the Commands that the tablets have evaluated, and Refused the divided batches that were given up.
 	Divided, Refused uint64
+	// Hits counts the lookups of the central batches.
+	Hits statemachine.Hits
 	// Waiting is the number of requests that are not answered yet.
 	Waiting int
 	Rates   Rates

@@ -27,6 +27,8 @@ type Tablet struct {
 	offset atomic.Int64
 	// recorded is the tablet's time that the log has recorded, in milliseconds.
 	recorded atomic.Int64
+	// micros is the LatestMicros of the group.
+	micros atomic.Int64
 	// databases is the statemachine.DatabaseOrder of the state.
 	databases atomic.Int64
 	// format is the format.Number of the tablet.
@@ -89,6 +91,7 @@ func (l *Tablet) Publish(g *tablet.Group, now time.Duration) {
 	replace(&l.majority, int64(g.Descriptor().LeastMajority()))
 	replace(&l.offset, g.Micros(now)-now.Microseconds())
 	replace(&l.recorded, g.Recorded())
+	replace(&l.micros, g.LatestMicros())
 	replace(&l.expiry, int64(until))
 	l.publish(g)
 	if until > 0 {

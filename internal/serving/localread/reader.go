@@ -208,7 +208,7 @@ func (l *localRead) read(state kv.Reader, r *request.Request) (ok, disturbed boo
 	g := l.lease
 	l.reading = statemachine.ReadContext{
 		State: state, Time: (l.at.Microseconds() + g.offset.Load()) / 1000, Recorded: g.recorded.Load(), MaxValue: l.reader.MaxValue,
-		Databases: statemachine.DatabaseOrder(g.databases.Load()), Swaps: g.swaps.Load(), Lend: true,
+		Databases: statemachine.DatabaseOrder(g.databases.Load()), Swaps: g.swaps.Load(), Micros: g.micros.Load(), Lend: true,
 		Locks: l.locks.locks, Lookups: g.lookups, Known: l.reader.Long, Class: l.class, Accesses: l.reader.Accesses.Accesses(),
 		Seed: uint64(l.at) ^ l.count<<40, Applied: l.applied, Format: format.Number(g.format.Load()),
 	}

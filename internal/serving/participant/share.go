@@ -38,7 +38,7 @@ func (p *Participant) prepare(t *tabletState, f *fetch, late bool) bool {
 	var err error
 	result := txn.Result{Finished: g.Finished()}
 	if !late && p.host.Room(g.Tablet()) == request.Accepted { // without room, a central batch decides which commands fail
-		m, result, err = g.EvaluateShare(p.node.Now, f.Share, f.commands)
+		m, result, err = g.EvaluateShare(p.node.Now, f.Batch, f.Share, f.commands)
 	}
 	if err != nil {
 		p.fail(g, f, err)

@@ -41,8 +41,8 @@ func (p *Participant) Admit(g *tablet.Group, r *tablet.Request) (o request.Outco
 	if t == nil || t.group != g || t.term != g.Term() {
 		return request.Accepted, false
 	}
-	if batch, ok := statemachine.IsFinish(r.Commands); ok {
-		t.release(batch)
+	if f, ok := statemachine.IsFinish(r.Commands); ok {
+		t.release(f.Batch)
 		p.work = true
 	}
 	if statemachine.IsStep(r.Commands) {

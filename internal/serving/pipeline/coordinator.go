@@ -40,6 +40,8 @@ type Rules struct {
 	NoWrites bool
 	// Tries lets a write that waits for data share a request with other writes.
 	Tries bool
+	// LoadedScripts is set if the tablets keep the scripts of EVAL apart from those of SCRIPT LOAD.
+	LoadedScripts bool
 }
 
 // Several stands for the tablet of a command whose keys lie in several.

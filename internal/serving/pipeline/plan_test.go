@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/script"
 )
 
@@ -67,6 +68,23 @@ func TestSupply(t *testing.T) {
 		c.run(line)
 		want(t, "requests of the second call", c.sent, names.Replace(test.steps[0]))
 	}
+}
+
+// A text that EVAL sends to its home or to another tablet must not count as loaded, or it could push out those of SCRIPT LOAD.
+func TestTextsOfEvalAreNotLoaded(t *testing.T) {
+	c := newCluster(2)
+	c.rules.LoadedScripts = true
+	var uses []string
+	c.after = func(cmd request.Command) {
+		if cmd.Spec == specLoad {
+			uses = append(uses, string(cmd.Args[len(cmd.Args)-1]))
+		}
+	}
+	home, _ := c.slots.Index(Home(c.slots, digest(getKey)))
+	k := c.key("k", 1-home)
+	c.run("EVAL_RO "+getKey+" 1 "+k, "EVAL_RO "+getKey+" 1 "+k)
+	c.run(fmt.Sprintf("EVALSHA_RO %s 1 %s", digest(getKey), k))
+	want(t, "uses", uses, "once", "again", "again")
 }
 
 // The effects of a script are executed once, and the client does not see them.

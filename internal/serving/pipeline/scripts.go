@@ -29,8 +29,19 @@ func Home(slots *slot.Map, d script.Digest) uint32 { return slots.Tablet(slot.Of
 
 func homeOfText(slots *slot.Map, text []byte) uint32 { return Home(slots, script.DigestOf(text)) }
 
-// LoadScript returns the command that stores the text of a script in a tablet.
+// LoadScript returns the command that stores the script of a SCRIPT LOAD in a tablet.
 func LoadScript(text []byte) request.Command { return request.NewCommand([]byte("_loadscript"), text) }
+
+// storeText returns the command that stores a script which is used for the first time, or again.
+func (p *Plan) storeText(text []byte, first bool) request.Command {
+	load := LoadScript(text)
+	if first {
+		load.Args = append(load.Args, []byte(command.UsedOnce))
+	} else if p.rules.LoadedScripts {
+		load.Args = append(load.Args, []byte(command.UsedAgain))
+	}
+	return load
+}
 
 // AskText returns the command that asks a tablet for the text of a script.
 func AskText(d script.Digest) request.Command {
@@ -62,11 +73,7 @@ func (p *Plan) sendHome(tablet uint32, sent *eval.Spec, text []byte, o Options) 
 	d = script.DigestOf(text)
 	use = p.host.CountUse(d)
 	if home := Home(p.slots, d); use < 3 && (home != tablet || sent == specEvalRO || p.ordering) {
-		load := LoadScript(text)
-		if use == 1 {
-			load.Args = append(load.Args, []byte("once"))
-		}
-		p.AddTo(home, load, len(text), o)
+		p.AddTo(home, p.storeText(text, use == 1), len(text), o)
 	}
 	return d, use
 }
@@ -206,7 +213,7 @@ func (p *Plan) askHome(r *Run) {
 	case home == r.request.Tablet && !r.request.Coordinated:
 		p.store(r)
 	case s.text != nil: // the scripts were flushed
-		s.request, s.home = p.about(home, LoadScript(s.text)), true
+		s.request, s.home = p.about(home, p.storeText(s.text, false)), true
 	default:
 		s.request, s.home = p.about(home, AskText(s.digest)), true
 	}
@@ -220,7 +227,7 @@ func (p *Plan) store(r *Run) {
 		r.repeatWithText()
 		return
 	}
-	s.request, s.home = p.about(r.request.Tablet, LoadScript(s.text)), false
+	s.request, s.home = p.about(r.request.Tablet, p.storeText(s.text, false)), false
 }
 
 // repeatWithText is the last step of a supply.

@@ -28,7 +28,7 @@ func NewExec(slots *slot.Map, commands int) Exec {
 // Add adds a command. A command on the whole keyspace concerns all tablets.
 func (e *Exec) Add(spec *eval.Spec, database uint8, args [][]byte) {
 	e.Content.Commands = append(e.Content.Commands, eval.Command{Args: args, Database: database})
-	if spec.Publishes() { // a channel lies in no tablet
+	if spec.Publishes() || spec.Name == "time" { // they need no particular tablet
 		return
 	}
 	e.write = e.write || spec.IsWrite()
@@ -47,6 +47,12 @@ func (e *Exec) Add(spec *eval.Spec, database uint8, args [][]byte) {
 // session publishes them after the reply: a transaction that only reads has no commit, and one on always-writable keys must not need a leader.
 func (e *Exec) TakesMessages(f format.Number) bool {
 	return f.Has(format.OrderedMessages) && e.write && e.needsLeader
+}
+
+// TakesTime reports whether the transaction's TIME belongs into it, so that it rises in the order of the commits. Otherwise the session
+// answers with its node's clock.
+func (e *Exec) TakesTime(f format.Number) bool {
+	return f.Has(format.RisingTimes) && e.TakesMessages(f)
 }
 
 // Watch adds the watched keys, after the commands. It uses them up. now is the newest layout that the node knows.
