@@ -266,3 +266,34 @@ func TestACopyOverAKilledStoreMixesNothing(t *testing.T) {
 		t.Error("want both outcomes")
 	}
 }
+
+// rsync skips a file that has kept its size and the second of its time. A copy that it brings up to date after a stop must have all writes.
+func TestACopyOfTheFilesWithOtherSizesIsWhole(t *testing.T) {
+	cfg := store.Config{Dir: t.TempDir()}
+	running, err := store.Open(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := &counter{Store: running}
+	c.count(t, countedKeys)
+	mirror := archive(t, cfg.Dir)
+	c.count(t, 9)
+	if err := c.Close(); err != nil {
+		t.Fatal(err)
+	}
+	for name, text := range archive(t, cfg.Dir) {
+		if old, ok := mirror[name]; !ok || len(old) != len(text) {
+			mirror[name] = text
+		}
+	}
+	cfg.Dir = t.TempDir()
+	mirror.unpack(t, cfg.Dir, true)
+	s, err := store.Open(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	if got := moment(t, s); got != c.n {
+		t.Errorf("the copy has %d of %d writes", got, c.n)
+	}
+}

@@ -32,7 +32,7 @@
 // File names are ascending numbers of at least eight digits. A file that is no longer needed is renamed and
 // overwritten, so that the file system does not have to grow a file at each sync. A sync of few records writes whole
 // sectors, on Linux with O_DIRECT where the file system offers it. If all before them is on disk, it may be one durable
-// write through a kv.Queue. Integers are little endian.
+// write through a kv.Queue. Close adds a sector of zeros to the last file. Integers are little endian.
 //
 //	header (32 bytes):
 //	  "QRDJRNL1"  number of the file (8)  number of its first record (8)  0 (4)  CRC32C of all before (4)

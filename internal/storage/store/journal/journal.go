@@ -364,6 +364,9 @@ func (j *Journal) Close() error {
 	j.fileMu.Lock()
 	defer j.fileMu.Unlock()
 	if j.file != nil {
+		if err == nil {
+			j.file.lengthen()
+		}
 		err = errors.Join(err, j.file.Close())
 		j.file = nil
 	}

@@ -3,6 +3,7 @@ package journal
 import (
 	"errors"
 	"io"
+	"syscall"
 	"unsafe"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -113,6 +114,14 @@ func (w *writer) writeSectors(b []byte, offset int64, q kv.Queue) error {
 	leave(q)
 	_, err := w.WriteAt(b, offset)
 	return err
+}
+
+// lengthen gives the file a length that it has never had, without taking space. Appends keep the length, and within a second also the time.
+// So rsync would take a copy from before the last records for the finished file.
+func (w *writer) lengthen() {
+	if fd := w.Fd(); fd != vfs.InvalidFd {
+		_ = syscall.Ftruncate(int(fd), wholeSectors(w.length)+sectorBytes) // the records do not depend on it
+	}
 }
 
 // advance notes that b was appended.
