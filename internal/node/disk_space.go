@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"path/filepath"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/format"
@@ -24,6 +25,10 @@ const (
 // the store prove its last sync, and use what the format allows.
 func (n *Node) watchDiskSpace() {
 	failed, kept, separated := false, true, false
+	onTmpfs := store.InMemory(filepath.Join(n.cfg.Dir, storeDir)) == "tmpfs" // where a ballast takes memory
+	if onTmpfs {
+		_ = n.store.RemoveBallast() // that of an earlier release only wastes memory
+	}
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
@@ -61,7 +66,7 @@ func (n *Node) watchDiskSpace() {
 				c.SetDiskFree(free)
 			})
 			ballast := min(maxBallast, total/ballastShare)
-			if free > 2*store.MinFree(total)+ballast {
+			if !onTmpfs && free > 2*store.MinFree(total)+ballast {
 				err := n.store.KeepBallast(int64(ballast))
 				if err != nil && kept && n.ctx.Err() == nil {
 					n.log.Info("no room can be set aside on this file system", "error", err)

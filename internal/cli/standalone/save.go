@@ -12,8 +12,6 @@ import (
 	"path/filepath"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/rdbsave"
 	"github.com/quorddb/quord/internal/front/operator"
@@ -142,10 +140,8 @@ func (w *draft) Write(b []byte) (int, error) {
 	if err := w.ctx.Err(); err != nil {
 		return 0, err
 	}
-	var disk unix.Statfs_t
-	if err := unix.Fstatfs(int(w.file.Fd()), &disk); err == nil && disk.Blocks > 0 { // otherwise the node has no reserve either
-		block := uint64(disk.Bsize)
-		if err := checkRoom(uint64(len(b)), w.spare, disk.Bavail*block, disk.Blocks*block); err != nil {
+	if free, total := store.SpaceAt(w.file.Name()); total > 0 { // otherwise the node has no reserve either
+		if err := checkRoom(uint64(len(b)), w.spare, free, total); err != nil {
 			return 0, err
 		}
 	}

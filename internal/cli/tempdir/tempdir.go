@@ -15,6 +15,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/quorddb/quord/internal/storage/store"
 )
 
 // renewEvery is the interval at which the files get the present time.
@@ -124,9 +126,6 @@ func Unnamed() (*os.File, error) {
 
 // Free returns the bytes that temporary files can still take, or 0 if that is unknown.
 func Free() int64 {
-	var s syscall.Statfs_t
-	if syscall.Statfs(os.TempDir(), &s) != nil {
-		return 0
-	}
-	return int64(s.Bavail * uint64(s.Bsize))
+	free, _ := store.SpaceAt(os.TempDir())
+	return int64(free)
 }

@@ -74,6 +74,14 @@ func (s *Store) KeepBallast(bytes int64) error {
 	return nil
 }
 
+// RemoveBallast removes the ballast, if there is one.
+func (s *Store) RemoveBallast() error {
+	s.ballast.mu.Lock()
+	defer s.ballast.mu.Unlock()
+	s.ballast.bytes = 0
+	return s.bareFS.RemoveAll(s.bareFS.PathJoin(s.cfg.Dir, ballastFile))
+}
+
 // freeBallast removes the ballast after a write has failed because the disk is full. It reports whether the write
 // should be retried. before is the value of removals at its start. If it has changed, another write has already removed
 // the ballast.

@@ -82,19 +82,7 @@ func (fs watchedFS) Rename(old, name string) error {
 	return err
 }
 
-// errUnmeasured is wrapped by the errors of GetDiskUsage. They say nothing about the stored data.
-var errUnmeasured = errors.New("measure the disk")
-
-func (fs watchedFS) GetDiskUsage(path string) (usage vfs.DiskUsage, err error) {
-	err = uninterrupted(func() (err error) {
-		usage, err = fs.FS.GetDiskUsage(path)
-		return err
-	})
-	if err != nil {
-		err = fmt.Errorf("%w: %w", errUnmeasured, err)
-	}
-	return usage, err
-}
+func (fs watchedFS) GetDiskUsage(path string) (vfs.DiskUsage, error) { return diskUsage(fs.FS, path) }
 
 // uninterrupted repeats a system call while signals interrupt it, as package os does. Pebble calls statfs and fdatasync without that.
 func uninterrupted(call func() error) error {
