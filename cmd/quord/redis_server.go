@@ -152,6 +152,7 @@ func (a *app) runStandalone(ctx context.Context, s *redisconf.Settings, out io.W
 		return err
 	}
 	defer dir.Close()
+	dir.SaveMemory = int64(s.Node.Memory) / 8
 	defer func() { err = dir.WithDump(err) }()
 	if dir.Retired != "" {
 		log.Warn("the files of Redis are newer than the node, which has taken no write, so a new node imports them. "+

@@ -17,15 +17,14 @@ type Cut struct {
 	// At is the time of the moment.
 	At time.Time
 
-	node *target.Quord
-	cut  *target.Cut
-	// groupMemory bounds the bytes for the consumer groups of one stream; 0 means no bound.
-	groupMemory int64
+	node   *target.Quord
+	cut    *target.Cut
+	memory int64
 }
 
 // Open makes a cut through a node of this process. The cluster has one at a time, so Open waits for a backup that is running. The caller
-// must close the result.
-func Open(ctx context.Context, connect func() net.Conn) (*Cut, error) {
+// must close the result. memory bounds the bytes that Write holds beside a few pages.
+func Open(ctx context.Context, connect func() net.Conn, memory int64) (*Cut, error) {
 	node, err := target.Connect(ctx, client.Login{Addr: "this node", Through: connect})
 	if err != nil {
 		return nil, err
@@ -39,7 +38,7 @@ func Open(ctx context.Context, connect func() net.Conn) (*Cut, error) {
 		node.Close()
 		return nil, err
 	}
-	return &Cut{At: time.Now(), node: node, cut: cut}, nil
+	return &Cut{At: time.Now(), node: node, cut: cut, memory: memory}, nil
 }
 
 // cutWhole makes a cut, unless the cluster has only a part of a backup.

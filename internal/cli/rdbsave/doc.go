@@ -8,5 +8,5 @@
 // and begins again in a later one at the first field of a hash that expires. A client cannot begin again, so SYNC first makes the
 // whole file only to measure it.
 //
-// Memory holds a few pages, and the consumer groups of one stream.
+// Memory holds a few pages, and a bounded share of one consumer group (stream.go).
 package rdbsave

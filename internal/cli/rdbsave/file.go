@@ -75,7 +75,7 @@ func (c *Cut) Write(ctx context.Context, out Output, mark string, later rdb.Dial
 }
 
 func (c *Cut) write(ctx context.Context, out io.Writer, mark string, d rdb.Dialect) (Summary, error) {
-	f := &file{FileWriter: rdb.NewFileWriter(out, d), Summary: Summary{Dialect: d}, libraries: map[string]bool{}, groupMemory: c.groupMemory}
+	f := &file{FileWriter: rdb.NewFileWriter(out, d), Summary: Summary{Dialect: d}, libraries: map[string]bool{}, memory: c.memory}
 	f.Aux(markField, mark)
 	for i := range c.cut.Tablets {
 		read := func(at parts.Cursor) ([]byte, parts.Cursor, error) {
@@ -95,8 +95,8 @@ func (c *Cut) write(ctx context.Context, out io.Writer, mark string, d rdb.Diale
 type file struct {
 	*rdb.FileWriter
 	Summary
-	libraries   map[string]bool // Redis refuses a file that has one twice
-	groupMemory int64           // that of the Cut
+	libraries map[string]bool // Redis refuses a file that has one twice
+	memory    int64           // that of the Cut
 }
 
 func (f *file) addTablet(at position) error {

@@ -23,11 +23,10 @@ type transfer struct {
 
 // Prepare is a server.PrepareRDB. It reads all keys, so a key that the file cannot hold is reported before the first byte.
 func Prepare(ctx context.Context, connect func() net.Conn, memory int64) (server.RDB, error) {
-	cut, err := Open(ctx, connect)
+	cut, err := Open(ctx, connect, memory)
 	if err != nil {
 		return nil, err
 	}
-	cut.groupMemory = memory
 	t := &transfer{Cut: cut, mark: rand.Text()}
 	summary, err := cut.Write(ctx, &t.size, t.mark, rdb.OfRedis)
 	if err != nil {

@@ -1,7 +1,6 @@
 package rdbsave
 
 import (
-	"bytes"
 	"errors"
 	"iter"
 	"slices"
@@ -17,11 +16,16 @@ import (
 
 // value is a key whose parts can be read several times.
 type value struct {
-	key    rdb.Record
-	first  parts.Part
-	second position // after the first part
-	end    position // after the last part, once that has been read
-	err    error    // of reading
+	key   rdb.Record
+	first place
+	end   position // after the last part, once that has been read
+	err   error    // of reading
+}
+
+// place is a part of a value. From a copy of it, the later parts can be read again.
+type place struct {
+	parts.Part
+	after position
 }
 
 var errMissingPart = errors.New("a part of its value is missing")
@@ -30,7 +34,7 @@ var errMissingPart = errors.New("a part of its value is missing")
 func openValue(item parts.Item, after position) (*value, error) {
 	k, first, err := partOf(item, 0)
 	key := rdb.Record{Database: int(k.Database), Key: k.Name, ExpireAt: first.ExpireAt}
-	return &value{key: key, first: first, second: after, end: after}, err
+	return &value{key: key, first: place{first, after}, end: after}, err
 }
 
 // partOf decodes an item, which must be the part with this number.
@@ -50,19 +54,28 @@ func partOf(item parts.Item, number uint64) (k parts.Key, p parts.Part, err erro
 
 // parts yields the parts from the first one on. After an error it yields no more, and err is set.
 func (v *value) parts(yield func(parts.Part) bool) {
-	for at, p := v.second, v.first; v.err == nil; {
-		if p.Last {
-			v.end = at
+	at := v.first
+	for more := v.err == nil; more; more = v.advance(&at) {
+		if at.Last {
+			v.end = at.after
 		}
-		if !yield(p) || p.Last {
+		if !yield(at.Part) {
 			return
 		}
-		var item parts.Item
-		item, v.err = at.next()
-		if v.err == nil {
-			_, p, v.err = partOf(item, p.Number+1)
-		}
 	}
+}
+
+// advance goes on to the next part. It returns false after the last one, and if it sets err.
+func (v *value) advance(at *place) bool {
+	if at.Last || v.err != nil {
+		return false
+	}
+	var item parts.Item
+	item, v.err = at.after.next()
+	if v.err == nil {
+		_, at.Part, v.err = partOf(item, at.Number+1)
+	}
+	return v.err == nil
 }
 
 // texts yields the Texts of all parts.
@@ -163,70 +176,6 @@ func (f *file) addCollection(v *value) error {
 		}
 	}
 	return nil
-}
-
-func streamID(id collection.StreamID) rdb.StreamID {
-	return rdb.StreamID{Time: id.Time, Number: id.Seq}
-}
-
-func (f *file) addStream(v *value) error {
-	var s streamState
-	for p := range v.parts {
-		for _, g := range p.Groups {
-			s.addGroup(g)
-		}
-		if f.groupMemory > 0 && s.memory > f.groupMemory {
-			return errLargeGroups
-		}
-		if c := p.Counters; c != nil {
-			s.Last, s.Deleted, s.Added = streamID(c.Last), streamID(c.MaxDeleted), c.Added
-		}
-		f.LacksProducers = f.LacksProducers || p.Producers != nil
-	}
-	f.Stream(v.key, s.Plain(), func(yield func(rdb.StreamEntry) bool) {
-		for p := range v.parts {
-			for _, e := range p.Entries {
-				if !yield(rdb.StreamEntry{ID: streamID(e.ID), Fields: e.Fields}) {
-					return
-				}
-			}
-		}
-	})
-	return nil
-}
-
-var errLargeGroups = errors.New("its consumer groups need too much of the node's memory: use `quord export --format rdb`")
-
-// groupItemSize is about the memory for a group, a consumer or a pending entry, without its name.
-const groupItemSize = 256
-
-// streamState collects all of a stream but its entries.
-type streamState struct {
-	rdb.StreamInfo
-	consumers map[string]int // the indexes in the latest group
-	memory    int64
-}
-
-// addGroup adds a group, or continues the latest one. It copies the names, so that they keep no page in memory.
-func (s *streamState) addGroup(part parts.Group) {
-	if n := len(s.Groups); n == 0 || !bytes.Equal(s.Groups[n-1].Name, part.Name) {
-		s.Groups = append(s.Groups, rdb.Group{Name: bytes.Clone(part.Name), Last: streamID(part.Last), Read: part.Read})
-		s.consumers = map[string]int{}
-	}
-	g := &s.Groups[len(s.Groups)-1]
-	s.memory += int64(len(part.Name) + groupItemSize*(1+len(part.Consumers)+len(part.Pending)))
-	for _, c := range part.Consumers {
-		s.memory += 2 * int64(len(c.Name))
-		s.consumers[string(c.Name)] = len(g.Consumers)
-		g.Consumers = append(g.Consumers, rdb.Consumer{Name: bytes.Clone(c.Name), Seen: c.SeenAt})
-	}
-	for _, e := range part.Pending {
-		p := rdb.Pending{ID: streamID(e.ID), Consumer: s.consumers[string(e.Consumer)], Delivered: e.DeliveredAt, Deliveries: e.Deliveries}
-		if e.Released {
-			p.Consumer = -1
-		}
-		g.Pending = append(g.Pending, p)
-	}
 }
 
 var zeros [4 << 10]byte

@@ -34,6 +34,8 @@ type Dir struct {
 	RanBefore bool
 	// Retired is "", or the new path of the earlier node that this one replaces.
 	Retired string
+	// SaveMemory bounds the bytes that a save holds beside a few pages. The caller sets it.
+	SaveMemory int64
 
 	redis   redisDir
 	lock    *os.File // the directory itself

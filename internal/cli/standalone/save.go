@@ -30,7 +30,7 @@ func (d *Dir) Save(ctx context.Context, connect func() net.Conn, job operator.Jo
 	if _, err := d.planSave(job); err != nil { // before all the work
 		return time.Time{}, err
 	}
-	cut, err := rdbsave.Open(ctx, connect)
+	cut, err := rdbsave.Open(ctx, connect, d.SaveMemory)
 	if err != nil {
 		return time.Time{}, err
 	}

@@ -27,14 +27,34 @@ func (f *FileWriter) BeginModuleText(w *ModuleWriter, length uint64) {
 	w.b = w.b[:0]
 }
 
-// Stream writes a key with a stream, which must be plain. It goes through the entries twice, because the number of nodes comes first.
-func (f *FileWriter) Stream(key Record, s *StreamInfo, entries iter.Seq[StreamEntry]) {
+// BeginStream writes a key with a plain stream, up to its groups. It ignores s.Groups: the caller then calls BeginGroup so many times. It goes
+// through the entries twice, because the number of nodes comes first.
+func (f *FileWriter) BeginStream(key Record, s *StreamInfo, entries iter.Seq[StreamEntry], groups int) {
 	var nodes uint64
 	eachNode(entries, func([]byte) bool { nodes++; return true })
 	f.write(appendLength(f.appendKey(key, typeStream2), nodes))
 	first, length := eachNode(entries, func(node []byte) bool { f.Bytes(node); return f.err == nil })
-	f.write(s.appendTo(f.buffer, typeStream2, first, length))
+	f.write(appendLength(s.appendCounters(f.buffer, first, length), uint64(groups)))
 }
+
+// BeginGroup writes a group without its lists. The caller then calls Pending so many times, and then BeginConsumers.
+func (f *FileWriter) BeginGroup(g Group, pending int) {
+	f.write(appendLength(g.appendHead(f.buffer), uint64(pending)))
+}
+
+// Pending writes a pending entry without its consumer. The ids must ascend.
+func (f *FileWriter) Pending(p Pending) { f.write(p.appendTo(f.buffer)) }
+
+// BeginConsumers writes the number of a group's consumers. The caller then calls BeginConsumer so many times.
+func (f *FileWriter) BeginConsumers(n int) { f.write(appendLength(f.buffer, uint64(n))) }
+
+// BeginConsumer writes a consumer with the number of its pending entries. The caller then calls Owned so many times.
+func (f *FileWriter) BeginConsumer(c Consumer, owned int) {
+	f.write(appendLength(c.appendTo(f.buffer, typeStream2), uint64(owned)))
+}
+
+// Owned writes the id of a pending entry of the latest consumer.
+func (f *FileWriter) Owned(id StreamID) { f.write(appendRawID(f.buffer, id)) }
 
 // eachNode passes the encoded nodes of a stream to yield, until that returns false. It returns the first id and the number of entries.
 func eachNode(entries iter.Seq[StreamEntry], yield func([]byte) bool) (first StreamID, length uint64) {

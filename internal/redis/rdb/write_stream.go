@@ -56,14 +56,18 @@ func AppendStreamUpTo(most int, dst []byte, s *StreamInfo, entries iter.Seq[Stre
 	return seal(cmp.Or(s.Producers, NewProducers()).appendTo(dst), start, Redis88)
 }
 
-// appendTo appends the counters and the groups, which follow the nodes.
-func (s *StreamInfo) appendTo(dst []byte, encoding byte, first StreamID, length uint64) []byte {
+// appendCounters appends the numbers that follow the nodes.
+func (s *StreamInfo) appendCounters(dst []byte, first StreamID, length uint64) []byte {
 	dst = appendLength(dst, length)
 	dst = appendStreamID(dst, s.Last)
 	dst = appendStreamID(dst, first)
 	dst = appendStreamID(dst, s.Deleted)
-	dst = appendLength(dst, s.Added)
-	dst = appendLength(dst, uint64(len(s.Groups)))
+	return appendLength(dst, s.Added)
+}
+
+// appendTo appends the counters and the groups.
+func (s *StreamInfo) appendTo(dst []byte, encoding byte, first StreamID, length uint64) []byte {
+	dst = appendLength(s.appendCounters(dst, first, length), uint64(len(s.Groups)))
 	for i := range s.Groups {
 		dst = s.Groups[i].appendTo(dst, encoding)
 	}
@@ -113,16 +117,29 @@ func appendRawID(dst []byte, id StreamID) []byte {
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(dst, id.Time), id.Number)
 }
 
+func (g Group) appendHead(dst []byte) []byte {
+	return appendLength(appendStreamID(appendText(dst, g.Name), g.Last), uint64(g.Read))
+}
+
+func (p *Pending) appendTo(dst []byte) []byte {
+	return appendLength(binary.LittleEndian.AppendUint64(appendRawID(dst, p.ID), uint64(p.Delivered)), p.Deliveries)
+}
+
+func (c *Consumer) appendTo(dst []byte, encoding byte) []byte {
+	dst = binary.LittleEndian.AppendUint64(appendText(dst, c.Name), uint64(c.Seen))
+	if encoding >= typeStream3 {
+		dst = binary.LittleEndian.AppendUint64(dst, uint64(cmp.Or(c.Active, -1)))
+	}
+	return dst
+}
+
 func (g Group) appendTo(dst []byte, encoding byte) []byte {
-	dst = appendText(dst, g.Name)
-	dst = appendStreamID(dst, g.Last)
-	dst = appendLength(dst, uint64(g.Read))
+	dst = g.appendHead(dst)
 	owned := make([][]StreamID, len(g.Consumers))
 	dst, pending := beginCount(dst)
 	for i := range g.Pending {
 		p := &g.Pending[i]
-		dst = binary.LittleEndian.AppendUint64(appendRawID(dst, p.ID), uint64(p.Delivered))
-		dst = appendLength(dst, p.Deliveries)
+		dst = p.appendTo(dst)
 		if p.Consumer >= 0 {
 			owned[p.Consumer] = append(owned[p.Consumer], p.ID)
 		}
@@ -131,11 +148,7 @@ func (g Group) appendTo(dst []byte, encoding byte) []byte {
 	pending.end(dst)
 	dst = appendLength(dst, uint64(len(g.Consumers)))
 	for i := range g.Consumers {
-		dst = binary.LittleEndian.AppendUint64(appendText(dst, g.Consumers[i].Name), uint64(g.Consumers[i].Seen))
-		if encoding >= typeStream3 {
-			dst = binary.LittleEndian.AppendUint64(dst, uint64(cmp.Or(g.Consumers[i].Active, -1)))
-		}
-		dst = appendLength(dst, uint64(len(owned[i])))
+		dst = appendLength(g.Consumers[i].appendTo(dst, encoding), uint64(len(owned[i])))
 		for _, id := range owned[i] {
 			dst = appendRawID(dst, id)
 		}
