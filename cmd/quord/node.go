@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorddb/quord/internal/cli/rdbsave"
 	"github.com/quorddb/quord/internal/front/httpd"
+	"github.com/quorddb/quord/internal/front/server"
 	"github.com/quorddb/quord/internal/node"
 	"github.com/quorddb/quord/internal/node/config"
 )
@@ -26,16 +27,16 @@ type runningNode interface {
 type openFunc func(ctx context.Context, cfg config.Serve, log *slog.Logger) (runningNode, error)
 
 func openNode(ctx context.Context, cfg config.Serve, log *slog.Logger) (runningNode, error) {
-	return openNodeWith(ctx, cfg, log, nil)
+	return openNodeWith(ctx, cfg, log, rdbsave.Prepare, nil)
 }
 
-func openNodeWith(ctx context.Context, cfg config.Serve, log *slog.Logger, standalone *node.Standalone) (runningNode, error) {
+func openNodeWith(ctx context.Context, cfg config.Serve, log *slog.Logger, rdb server.PrepareRDB, standalone *node.Standalone) (runningNode, error) {
 	backup, err := backupOfNode(cfg, log)
 	if err != nil {
 		return nil, err
 	}
 	b := thisBuild()
-	n, err := node.OpenWith(ctx, cfg, httpd.Build{Version: b.Version, Commit: b.Commit}, log, backup, rdbsave.Prepare, standalone)
+	n, err := node.OpenWith(ctx, cfg, httpd.Build{Version: b.Version, Commit: b.Commit}, log, backup, rdb, standalone)
 	if err != nil {
 		return nil, err // not n: a nil *Node is not a nil runningNode
 	}

@@ -5,10 +5,13 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"runtime"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 
 	shorttest "github.com/quorddb/quord/internal/base/short"
 )
@@ -37,6 +40,15 @@ func (f *fixture) serve(line, reply, commands string) {
 	f.stop(n)
 }
 
+// stopUnsaved stops a server whose latest save fails.
+func (f *fixture) stopUnsaved(cmd *exec.Cmd) {
+	f.Helper()
+	f.must(cmd.Process.Signal(syscall.SIGTERM))
+	if err := cmd.Wait(); cmd.ProcessState.ExitCode() != 1 {
+		f.Errorf("the server has ended with %v, want 1:\n%s", err, f.read(f.log))
+	}
+}
+
 // A user may change the image back and forth without reading the manual, and loses no write in silence.
 func TestChangingServersBackAndForth(t *testing.T) {
 	withRealRedis(t, func(f *fixture, args string) {
@@ -54,7 +66,7 @@ func TestChangingServersBackAndForth(t *testing.T) {
 			f.Error("the node of the trial is not kept")
 		}
 		f.serve(redis, "4", "INCR n")
-		f.run(quord, 1, "move quord-node away to import the newer data, or start once with QUORD_IGNORE_REDIS_FILES=true")
+		f.run(quord, 1, "To go on with the node's data, start once with QUORD_IGNORE_REDIS_FILES=true")
 		f.env = []string{"QUORD_IGNORE_REDIS_FILES=true"}
 		f.serve(quord, "3", "GET n")
 		f.env = nil
@@ -88,24 +100,58 @@ func TestANodeThatHasServedIsNoTrial(t *testing.T) {
 	})
 }
 
-// A dump that was put back is neither overlooked nor destroyed, although it has the content of the node's own.
-func TestADumpThatIsPutBack(t *testing.T) {
+// Backups change the inodes, the times and the owners of the files. That must cost no space, no save and no start.
+func TestOnlyTheContentOfAFileCounts(t *testing.T) {
 	f := newFixture(t)
-	const line = redisServer + "--save"
-	f.serve(line, "OK", "SET k v; SAVE; FLUSHALL")
-	saved := f.read("dump.rdb")
-	f.must(os.CopyFS(filepath.Join(f.dir, "copy/quord-node"), os.DirFS(filepath.Join(f.dir, "quord-node"))))
-	f.write("copy/dump.rdb", saved)
-	f.serve(line, "0", "DBSIZE")
-	f.write("dump.rdb", saved)
-	f.run(line, 1, "no keys, and data of Redis (dump.rdb)")
-
-	f.serve(line+" --dir copy", "OK", "SET other v")
-	f.write("copy/dump.rdb", saved)
-	f.startUntil(line+" --dir copy", "are not loaded")
-	if f.want("OK", "SAVE"); f.read("copy/dump.rdb.before-quord") != saved {
-		t.Error("the dump is not kept")
+	const line = redisServer + "--appendonly yes"
+	backUp := func() {
+		for _, name := range []string{"dump.rdb", "appendonlydir/appendonly.aof.1.base.rdb"} {
+			path := filepath.Join(f.dir, name)
+			f.write("new", f.read(name))
+			f.must(errors.Join(os.Rename(filepath.Join(f.dir, "new"), path), os.Chtimes(path, time.Unix(1e9, 0), time.Unix(1e9, 0))))
+		}
 	}
+	n := f.start(line)
+	f.want("OK", "RPUSH jobs first; SAVE")
+	backUp()
+	f.want("2", "RPUSH jobs second")
+	f.stop(n)
+	if kept, _ := fs.Glob(os.DirFS(f.dir), "*.before-quord*"); len(kept) > 0 || !strings.Contains(f.read("dump.rdb"), "second") {
+		t.Fatalf("the stop has kept %v, or has not saved:\n%s", kept, f.read(f.log))
+	}
+
+	saved := f.read("dump.rdb")
+	n = f.start(line)
+	f.want("1", "DEL jobs")
+	backUp()
+	f.kill(n)
+	if f.serve(line, "0", "DBSIZE"); f.read("dump.rdb.before-quord") != saved {
+		t.Error("the node without keys has not kept its file")
+	}
+}
+
+// `redis-cli --rdb dump.rdb` in the directory of the server stops neither a start nor a save. An outdated copy must stop the start.
+func TestAFetchedFile(t *testing.T) {
+	f := newFixture(t)
+	const fetch = "redis-cli -p $PORT --rdb "
+	n := f.start(redisServer)
+	f.want("OK", "SET k first")
+	f.run(fetch+"dump.rdb", 0, "")
+	outdated := f.read("dump.rdb")
+	f.want("OK", "SET k second")
+	f.run(fetch+"elsewhere", 0, "")
+	f.kill(n)
+	n = f.start(redisServer)
+	f.run(fetch+"elsewhere", 0, "")
+	if f.stop(n); !strings.Contains(f.read("dump.rdb"), "second") || f.read("dump.rdb.before-quord") != "" {
+		t.Errorf("the stop has not replaced the file:\n%s", f.read(f.log))
+	}
+	f.write("dump.rdb", outdated)
+	f.run(redisServer, 1, "dump.rdb has other data")
+	f.write("dump.rdb", f.read("elsewhere"))
+	f.serve(redisServer, "OK", "SET k third")
+	f.write("dump.rdb", f.read("elsewhere"))
+	f.run(redisServer, 1, "dump.rdb has other data")
 }
 
 // A cron job that copies dump.rdb gets the present data, and a backup does not fail because of these saves.
@@ -119,8 +165,8 @@ func TestSavePoints(t *testing.T) {
 	f.write("dump.rdb", "of another server")
 	f.want("OK", "SET k third")
 	f.await("a warning", func() bool { return strings.Contains(f.read(f.log), "another program has written dump.rdb") })
-	f.wantInfo("rdb_last_bgsave_status:ok")
-	if f.stop(n); f.read("dump.rdb") != "of another server" || !strings.Contains(f.read(f.log), "QUORD_SAVE_AND_EXIT=true") {
+	f.wantInfo("rdb_last_bgsave_status:err")
+	if f.stopUnsaved(n); f.read("dump.rdb") != "of another server" || !strings.Contains(f.read(f.log), "QUORD_SAVE_AND_EXIT=true") {
 		t.Errorf("the stop has replaced the file, or does not name the way back:\n%s", f.read(f.log))
 	}
 }
@@ -150,6 +196,59 @@ func TestWhichStopsSave(t *testing.T) {
 	}
 }
 
+// The settings of Redis choose by the signal whether a stop saves. A pause holds up neither that save nor the next start.
+func TestSignalsAndPauses(t *testing.T) {
+	f := newFixture(t)
+	for i, c := range []struct {
+		settings string
+		signal   syscall.Signal
+		saves    bool
+	}{
+		{"--shutdown-on-sigterm nosave", syscall.SIGTERM, false},
+		{"--shutdown-on-sigterm nosave", syscall.SIGINT, true},
+		{"--save --shutdown-on-sigterm save", syscall.SIGTERM, true},
+		{"--shutdown-on-sigint nosave", syscall.SIGINT, false},
+	} {
+		n, value := f.start(redisServer+c.settings), fmt.Sprint("value", i)
+		f.want("OK", "SET k "+value+"; CLIENT PAUSE 3600000")
+		f.must(errors.Join(n.Process.Signal(c.signal), n.Wait()))
+		if strings.Contains(f.read("dump.rdb"), value) != c.saves {
+			t.Errorf("%+v:\n%s", c, f.read(f.log))
+		}
+	}
+}
+
+// After `serve` has taken over, a script that copies the files must fail rather than copy old ones. Files of others stay as they are.
+func TestServeRenamesTheLastSave(t *testing.T) {
+	f := newFixture(t)
+	const serve = "real-quord serve --dir . --addr 127.0.0.1:0 --peer-addr 127.0.0.1:0"
+	f.serve(redisServer+"--appendonly yes", "OK", "SET k old")
+	old := f.read("dump.rdb")
+	n := f.start(redisServer + "--appendonly yes")
+	f.want("OK", "SET k new; SAVE")
+	saved := f.read("dump.rdb")
+	if f.run(serve, 1, "in use"); f.read("dump.rdb") != saved {
+		t.Error("a start that has failed has renamed the file")
+	}
+	f.stop(n)
+	f.write("copy.rdb", saved)
+	f.stop(f.startUntil(serve, "quord: clients"))
+	left, _ := fs.Glob(os.DirFS(f.dir), "appendonlydir/*[tb]")
+	if len(left) > 0 || f.read("dump.rdb") != "" || f.read("dump.rdb.before-serve") != saved || f.read("copy.rdb") != saved {
+		t.Errorf("%v are left, or the wrong files are renamed:\n%s", left, f.read(f.log))
+	}
+	f.write("dump.rdb", old)
+	if f.stop(f.startUntil(serve, "quord: clients")); f.read("dump.rdb") != old {
+		t.Error("a file that was put back is renamed")
+	}
+
+	f.write("redis/dump.rdb", old)
+	f.run(serve+" --dir redis", 2, "quord import")
+	f.run(serve+" --dir redis --init", 2, "quord import")
+	f.write("redis/dump.rdb", "REDIS0010\xff\x00\x00\x00\x00\x00\x00\x00\x00")
+	f.stop(f.startUntil(serve+" --dir redis", "quord: clients"))
+}
+
 // A trial beside an idle Redis must not rename the file to which that appends its next write.
 func TestAnOpenAppendOnlyFileStays(t *testing.T) {
 	f := newFixture(t)
@@ -157,7 +256,9 @@ func TestAnOpenAppendOnlyFileStays(t *testing.T) {
 	f.write("appendonly.aof", appendOnlyFile("SET k old"))
 	redis, err := os.OpenFile(filepath.Join(f.dir, "appendonly.aof"), os.O_WRONLY|os.O_APPEND, 0)
 	f.must(err)
-	if f.serve(line, "OK", "SET k new"); f.read("appendonly.aof") == "" || !strings.Contains(f.read(f.log), "running Redis") {
+	n := f.start(line)
+	f.want("OK", "SET k new")
+	if f.stopUnsaved(n); f.read("appendonly.aof") == "" || !strings.Contains(f.read(f.log), "running Redis") {
 		t.Errorf("the file is renamed, or there is no warning:\n%s", f.read(f.log))
 	}
 	f.must(redis.Close())

@@ -1,8 +1,11 @@
 package main
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
-// Redis could not load a sketch of Quord. A save fails rather than lack it, and leaves the earlier file.
+// Redis could not load a sketch of Quord. A save fails rather than lack it, and leaves the earlier file. INFO and the exit code tell.
 func TestSaveNamesASketch(t *testing.T) {
 	f := newFixture(t)
 	n := f.start(redisServer)
@@ -12,5 +15,11 @@ func TestSaveNamesASketch(t *testing.T) {
 	if f.read("dump.rdb") != before {
 		t.Error("the earlier file has changed")
 	}
+	f.stopUnsaved(n)
+
+	n = f.start(redisServer + "--save 0 1")
+	f.await("a save point", func() bool { return strings.Contains(f.read(f.log), "a count-min sketch") })
+	f.wantInfo("rdb_last_bgsave_status:err")
+	f.want("1", "DEL visits")
 	f.stop(n)
 }

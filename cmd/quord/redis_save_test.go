@@ -116,8 +116,9 @@ func TestTheWayBackToRedis(t *testing.T) {
 			if got := f.digests(all); !slices.Equal(got, want) {
 				t.Errorf("got\n%s\nwant\n%s", got, want)
 			}
+			f.want("OK", "SET later v")
 			if f.stop(n); c.program != "" {
-				f.run("redis-server"+args, 1, "move quord-node away to import the newer data")
+				f.run("redis-server"+args, 1, "has other data than the node's latest save")
 				f.run("real-quord serve --dir . --addr 127.0.0.1:$PORT", 2, "to import the newer data")
 			}
 		})
@@ -154,16 +155,16 @@ func TestSaveKeepsOtherFilesAndKnowsItsOwn(t *testing.T) {
 
 	f.start(line)
 	f.want(saved, "LASTSAVE")
-	f.want("0", "SAVE; DBSIZE")
-	if f.read("dump.rdb.before-quord") != "" || f.read("dump.rdb") == first {
-		t.Error("the node has not replaced its own file")
+	f.want("0", "SAVE; SAVE; DBSIZE")
+	if f.read("dump.rdb.before-quord") != first || f.read("dump.rdb.before-quord-2") != "" || f.read("dump.rdb") == first {
+		t.Error("the node without keys has not kept just the first of its own files")
 	}
 	f.write("dump.rdb", first) // from a backup
 	if f.read("appendonlydir/appendonly.aof.1.base.rdb") == first {
 		t.Error("the dump has overwritten the append-only file")
 	}
 	f.run("redis-cli -p $PORT shutdown save", 0, "")
-	if f.read("dump.rdb.before-quord") != first {
+	if f.read("dump.rdb.before-quord-2") != first {
 		t.Error("a dump that was put back is lost")
 	}
 }
@@ -271,13 +272,13 @@ func TestRedisGoesOnAfterShutdownSave(t *testing.T) {
 		f.want(fmt.Sprint(acknowledged+1), "INCR n")
 		f.must(n.Wait())
 		f.stop(redis)
-		f.run("redis-server"+args, 1, "move quord-node away to import the newer data")
+		f.run("redis-server"+args, 1, "has other data than the node's latest save")
 		f.must(os.Rename(filepath.Join(f.dir, "quord-node"), filepath.Join(f.dir, "old")))
 		f.serve("redis-server"+args, fmt.Sprint(acknowledged+1), "GET n")
 	})
 }
 
-// As in format 5, neither an old backup nor the files of another server keep a node from starting after SHUTDOWN SAVE.
+// Files that Redis would not load, such as those of another server, keep no node from starting.
 func TestOtherFilesAfterShutdownSaveOnlyWarn(t *testing.T) {
 	f := newFixture(t)
 	n := f.start(redisServer)
@@ -285,9 +286,8 @@ func TestOtherFilesAfterShutdownSaveOnlyWarn(t *testing.T) {
 	f.run("redis-cli -p $PORT shutdown save", 0, "")
 	f.must(n.Wait())
 	const rest = "\x00\x01k\x01v\xff\x00\x00\x00\x00\x00\x00\x00\x00"
-	f.write("dump.rdb", "REDIS0010\xfa\x05ctime\xc2\x00\x00\x00\x60"+rest)
 	f.write("other.rdb", "REDIS0010"+rest)
 	f.write("appendonly.aof", appendOnlyFile("SET k other"))
-	f.startUntil(redisServer, "are not loaded")
+	f.startUntil(redisServer, "is not loaded")
 	f.want("own", "GET k")
 }

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"os/signal"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -62,7 +63,7 @@ func (a *app) redisServer() *cobra.Command {
 			"quord-node below that directory. `quord serve` with the same --dir lets it grow into a cluster.\n\n" +
 			"SAVE and BGSAVE write the files of Redis anew, and keep the old ones under other names. So do save points and a stop,\n" +
 			"unless you set QUORD_AUTO_SAVE=false. To go back to Redis, stop the server, and run the same command once with\n" +
-			"QUORD_SAVE_AND_EXIT=true. QUORD_IGNORE_REDIS_FILES=true starts the node although Redis has written its files since.\n\n" +
+			"QUORD_SAVE_AND_EXIT=true. QUORD_IGNORE_REDIS_FILES=true starts the node although the files of Redis have other data.\n\n" +
 			"For tests: with QUORD_TEMPORARY=true, and neither dir nor QUORD_DIR, the node starts empty, and its data is removed at its end.",
 		Example:            "  quord redis-server --port 7000 --requirepass secret\n  quord redis-server /etc/redis/redis.conf --daemonize no",
 		DisableFlagParsing: true, DisableFlagsInUseLine: true,
@@ -161,10 +162,7 @@ func (a *app) runStandalone(ctx context.Context, s *redisconf.Settings, out io.W
 	removePID := func() {}
 	defer func() { removePID() }()
 	if s.SaveAndExit {
-		switch err := saveAndExit(ctx, s.Node, dir, log); {
-		case errors.Is(err, standalone.ErrFilesHaveAll):
-			log.Info(standalone.ErrFilesHaveAll.Error())
-		case err != nil:
+		if err := saveAndExit(ctx, s.Node, dir, log); err != nil {
 			return err
 		}
 		return checkImageDir(s)
@@ -176,15 +174,17 @@ func (a *app) runStandalone(ctx context.Context, s *redisconf.Settings, out io.W
 		}
 		dump = server.NewDump(server.DumpConfig{
 			Write: save, Unsaved: dir.Unsaved, LacksFile: dir.LacksFile, Points: s.SavePoints, SavedAt: dir.SavedAt(), RanBefore: dir.RanBefore,
+			OnSignal: modeOfSignal(ctx, s),
 		})
 	}
 	serving, shutdown := context.WithCancel(ctx)
 	defer shutdown()
 	open := func(ctx context.Context, cfg config.Serve, log *slog.Logger) (runningNode, error) {
 		cfg.Dir = dir.Path
-		return openNodeWith(ctx, cfg, log, &node.Standalone{
+		return openNodeWith(ctx, cfg, log, dir.Fetch, &node.Standalone{
 			Standalone: server.Standalone{Protected: s.Protected, Settings: s.Shown, Shutdown: shutdown, BeforeWrite: dir.BeforeWrite, Dump: dump},
 			Binds:      s.Binds,
+			OnLowDisk:  func() { dir.WarnOfSaves(log) },
 			Prepare: func(ctx context.Context, connect func() net.Conn) error {
 				removePID = standalone.WritePID(s.PIDFile, log) // only now, because the file may be that of a server which holds the port
 				return dir.Prepare(ctx, s, connect, log)
@@ -200,6 +200,20 @@ func (a *app) runStandalone(ctx context.Context, s *redisconf.Settings, out io.W
 		dir.MarkSaved()
 	}
 	return err
+}
+
+// modeOfSignal returns a function that tells the mode of the stop, after a signal has ended ctx.
+func modeOfSignal(ctx context.Context, s *redisconf.Settings) func() server.StopMode {
+	interrupts := make(chan os.Signal, 1)
+	signal.Notify(interrupts, os.Interrupt)
+	context.AfterFunc(ctx, func() { signal.Stop(interrupts) }) // a second signal must end the process
+	return func() server.StopMode {
+		signal.Stop(interrupts) // it waits for a delivery that is under way
+		if len(interrupts) > 0 {
+			return s.OnSIGINT
+		}
+		return s.OnSIGTERM
+	}
 }
 
 // checkImageDir returns an error if Redis may look for its files in another directory.
@@ -218,7 +232,7 @@ func saveAndExit(ctx context.Context, cfg config.Serve, dir *standalone.Dir, log
 		return errors.New("the import had not finished, so the files of Redis have all data")
 	}
 	tuneCollector(ctx, cfg)
-	n, err := openNodeWith(ctx, cfg, log, &node.Standalone{
+	n, err := openNodeWith(ctx, cfg, log, nil, &node.Standalone{
 		Prepare: func(ctx context.Context, connect func() net.Conn) error { return dir.Leave(ctx, connect, log) },
 	})
 	if err != nil {

@@ -286,7 +286,7 @@ func TestRedisSnapshotIsImported(t *testing.T) {
 
 	f.start(redisServer)
 	f.want("0", "EXISTS k")
-	if log := f.read(f.log); f.read("dump.rdb") != snapshot || strings.Contains(log, "are not loaded") {
+	if log := f.read(f.log); f.read("dump.rdb") != snapshot || strings.Contains(log, "is not loaded") {
 		t.Errorf("the file of Redis has changed, or the node thinks so:\n%s", log)
 	}
 }
@@ -313,7 +313,7 @@ func TestRedisDataThatCannotBeImportedYet(t *testing.T) {
 	const line = redisServer + "--appendonly yes --maxclients 1"
 	f.stop(f.start(line))
 	f.write("appendonly.aof", appendOnlyFile("SET k old"))
-	f.run(line, 1, "move quord-node away to import")
+	f.run(line, 1, "To load it, move quord-node away")
 	f.must(os.RemoveAll(filepath.Join(f.dir, "quord-node")))
 
 	redis, err := net.Listen("tcp", f.vars.Replace("127.0.0.1:$PORT"))

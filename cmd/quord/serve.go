@@ -59,14 +59,17 @@ func (a *app) serve() *cobra.Command {
 				return err
 			}
 			log := newLogger(a.err, cfg)
-			if cfg.Dir, err = standalone.DirForServe(cfg.Dir, log); err != nil {
+			if cfg.Dir, err = standalone.DirForServe(cfg, log); err != nil {
 				return finalError{err}
 			}
 			if open := cfg.Exposed(); len(open) > 0 {
 				log.Warn("no password guards these addresses: any client that reaches them can read and change everything",
 					"open", open, "addr", cfg.Addr, "peer_addr", cfg.PeerAddr, "http_addr", cfg.HTTPAddr)
 			}
-			ready := func(n runningNode) { fmt.Fprintln(a.besideAudit(cfg), n.Banner()) }
+			ready := func(n runningNode) {
+				standalone.RenameLastSave(cfg.Dir, log)
+				fmt.Fprintln(a.besideAudit(cfg), n.Banner())
+			}
 			if err = a.runNode(cmd.Context(), cfg, log, a.open, ready); cfg.StayDown && node.IsGone(err) {
 				return finalError{err}
 			}

@@ -43,7 +43,7 @@ func TestRedisCLIGetsAnRDBFile(t *testing.T) {
 			if f.read("copy.rdb") != whole || strings.HasSuffix(whole, "old ") {
 				t.Error("a refusal has changed the file, or the end of the old one has stayed")
 			}
-			f.stop(n)
+			f.stopUnsaved(n)
 			f.start(bin + "/redis-server --bind 127.0.0.1 --port $PORT --dbfilename copy.rdb")
 			if got := f.digests(reads); !slices.Equal(got, want) {
 				t.Errorf("got\n%s\nwant\n%s", got, want)

@@ -24,7 +24,7 @@ const (
 // checks that the data directory still exists. If not, the store fails, and the worker stops the node. Each round lets
 // the store prove its last sync, and use what the format allows.
 func (n *Node) watchDiskSpace() {
-	failed, kept, separated := false, true, false
+	failed, kept, separated, low := false, true, false, false
 	onTmpfs := store.InMemory(filepath.Join(n.cfg.Dir, storeDir)) == "tmpfs" // where a ballast takes memory
 	if onTmpfs {
 		_ = n.store.RemoveBallast() // that of an earlier release only wastes memory
@@ -65,6 +65,10 @@ func (n *Node) watchDiskSpace() {
 				c.GrowDisk(total, store.MinFree(total))
 				c.SetDiskFree(free)
 			})
+			if s := n.standalone; !low && free < store.MinFree(total) && s != nil && s.OnLowDisk != nil {
+				s.OnLowDisk()
+			}
+			low = free < store.MinFree(total) || low && free < 2*store.MinFree(total)
 			ballast := min(maxBallast, total/ballastShare)
 			if !onTmpfs && free > 2*store.MinFree(total)+ballast {
 				err := n.store.KeepBallast(int64(ballast))

@@ -558,7 +558,8 @@ const handOverWithin = 3 * time.Second
 
 // Close transfers leadership, refuses new clients, finishes running requests and stops. It must be called only once.
 func (n *Node) Close(ctx context.Context) error {
-	n.saveAtStop(ctx)
+	ctx, cancel, unsaved := n.saveAtStop(ctx)
+	defer cancel()
 	n.saver.Stop(ctx)
 	n.handOver(ctx)
 	n.sentinel.stop()
@@ -566,7 +567,7 @@ func (n *Node) Close(ctx context.Context) error {
 	if s := n.server.Load(); s != nil {
 		err = s.Close(ctx)
 	}
-	return errors.Join(err, n.stop())
+	return errors.Join(unsaved, err, n.stop())
 }
 
 func (n *Node) handOver(ctx context.Context) {

@@ -30,6 +30,8 @@ type Standalone struct {
 	// Prepare runs when the node has bound its addresses and can serve, before it accepts the first client. connect returns a
 	// connection that has all rights. An error ends the start.
 	Prepare func(ctx context.Context, connect func() net.Conn) error
+	// OnLowDisk, unless it is nil, is called each time the free space falls so low that the node refuses writes.
+	OnLowDisk func()
 }
 
 // Bind is a TCP address for clients. As in Redis it belongs to either IPv4 or IPv6, and a name stands for an address of IPv4.
@@ -103,13 +105,22 @@ func (s *Standalone) dump() *server.Dump {
 	return s.Dump
 }
 
-// saveAtStop makes the last save, if one is due and the node has not failed.
-func (n *Node) saveAtStop(ctx context.Context) {
+// saveAtStop makes the last save, if one is due and the node has not failed. It returns a context for the rest of the stop, whose deadline is
+// later than that of ctx by the time of the save.
+func (n *Node) saveAtStop(ctx context.Context) (context.Context, context.CancelFunc, error) {
+	began, dump := time.Now(), n.standalone.dump()
 	select {
 	case <-n.worker.done:
+		dump = nil
 	default:
-		_ = n.standalone.dump().Stop(ctx, server.StopPlain) // it fails only if the save of a SHUTDOWN outlasts ctx, and the Saver logs that
 	}
+	err := dump.Finish()
+	deadline, limited := ctx.Deadline()
+	if dump == nil || !limited {
+		return ctx, func() {}, err
+	}
+	rest, cancel := context.WithDeadline(context.WithoutCancel(ctx), deadline.Add(time.Since(began)))
+	return rest, cancel, err
 }
 
 // checkAlone refuses a node whose cluster has grown: the others could not reach it, and its users would replace theirs. s and reg may

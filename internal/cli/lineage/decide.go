@@ -17,18 +17,23 @@ const (
 
 // Decide returns the verdict for a start. mark is the result of Start for v.
 func (r *Record) Decide(v View, mark Mark) Verdict {
-	foreign := r.Beyond(v, Foreign)
-	changed := slices.ContainsFunc(v.Loaded, func(name string) bool { return slices.Contains(foreign, name) })
-	if !r.Whole || !changed || v.Data.Empty || !v.Data.ByRedis && !v.Continues {
+	isNew := func(name string) bool {
+		return slices.Contains(v.Loaded, name) && !slices.Contains(r.Accepted, v.Files[name].Digest)
+	}
+	if v.Data.Empty || !slices.ContainsFunc(r.Foreign(v), isNew) {
 		return Serve
 	}
-	switch age := r.age(v); {
-	case age == notNewer:
-		return Serve
-	case mark == Unwritten && r.Imported.Size == 0: // Refused covers this
-		return Serve
+	age := notNewer
+	if r.Whole && (v.Data.ByRedis || v.Continues) {
+		age = r.age(v)
+	}
+	switch {
+	case mark == Unwritten && r.Imported.Size == 0:
+		return Refuse
 	case mark == Unwritten && age == newer:
 		return Import
+	case !r.Strict && !v.Left && age == notNewer: // an earlier release may have started beside these files
+		return Serve
 	}
 	return Refuse
 }
@@ -47,7 +52,7 @@ func (r *Record) age(v View) age {
 	switch {
 	case now.Digest == then.Digest:
 		return notNewer
-	case v.Continues, v.Files[v.Loaded[0]].Saved: // Redis has appended to the imported data, or to the latest save
+	case v.Continues, v.Files[v.Loaded[0]].Own: // Redis has appended to the imported data, or to the latest save
 		return newer
 	case now.Time == 0:
 		return unknown
@@ -73,14 +78,14 @@ type Save struct {
 	Changed []string
 }
 
-// Plan returns the plan for a save that replaces some files. The record must have taken note of v.
-func (r *Record) Plan(v View, replaced []string) (s Save) {
-	touched, changed := r.Beyond(v, Touched), r.Beyond(v, PutBack)
+// Plan returns the plan for a save that replaces some of the files in v. atStart has the files beside which the node has started.
+func (r *Record) Plan(v, atStart View, replaced []string) (s Save) {
+	foreign := r.Foreign(v)
 	for _, name := range replaced {
-		if !v.Files[name].Saved || r.Known[name].Doubtful || slices.Contains(touched, name) {
+		if !v.Files[name].Own || r.KeepOwn {
 			s.Keep = append(s.Keep, name)
 		}
-		if slices.Contains(changed, name) {
+		if slices.Contains(foreign, name) && v.Files[name].Digest != atStart.Files[name].Digest {
 			s.Changed = append(s.Changed, name)
 		}
 	}

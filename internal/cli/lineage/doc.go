@@ -7,10 +7,10 @@
 // # Invariants
 //
 //   - A node that may have taken writes never loads a file by itself.
-//   - Only the content of a file shows that Redis has written it, and when. Times and inodes only tell that a file was put back.
-//   - A node from before release 0.7.0 counts as written, and is refused only for the reasons of its release.
-//   - A save overwrites only the untouched files of the previous save, and renames all others.
-//   - An automatic save replaces no file that has changed.
+//   - Only its content tells what a file is, whatever its inode, times and owner.
+//   - The node does not start beside other data that Redis would load, unless it has started beside that data before.
+//   - A save overwrites only the node's own files, and renames all others.
+//   - An automatic save replaces no file that another program has written since the start.
 //
 // # Formats
 //

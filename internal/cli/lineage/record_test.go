@@ -5,80 +5,77 @@ import (
 	"testing"
 )
 
-func viewOf(key, dump File) View {
-	key.Digest = "key"
-	return View{Key: key, Files: map[string]File{"dump": dump}, Loaded: []string{"dump"}}
+func viewOf(dump File) View {
+	return View{Key: File{Digest: "key"}, Files: map[string]File{"dump": dump}, Loaded: []string{"dump"}}
 }
 
-// A dump that comes back has the same content as the one that it replaces. It must not look like a volume that was copied, nor the reverse.
-func TestWhatWasPutBack(t *testing.T) {
+// Other data replaces only a node without writes, and only if it is newer data of Redis. A node of an earlier release may have started
+// beside any other files, and must start again.
+func TestVerdicts(t *testing.T) {
+	const then, began = 100, 200
 	for name, c := range map[string]struct {
-		key, dump        File
-		atStart, running Standing
-		doubtful         bool
+		data               Data
+		continues, isNew   bool
+		unwritten, written Verdict
 	}{
-		"nothing":                 {},
-		"cp":                      {dump: File{Modified: 1, Changed: 1}, atStart: PutBack, running: PutBack},
-		"rsync -a":                {dump: File{Inode: 1, Changed: 1}, atStart: PutBack, running: PutBack},
-		"cp -p, or a hard link":   {dump: File{Changed: 1}, atStart: Touched},
-		"chown -R":                {key: File{Changed: 1}, dump: File{Changed: 1}, doubtful: true},
-		"mv, and chown -R":        {key: File{Changed: 1}, dump: File{Inode: 1, Changed: 1}, atStart: PutBack, running: PutBack},
-		"a second move by tar":    {key: File{Inode: 1, Changed: 1}, dump: File{Inode: 1, Modified: -999e6, Changed: 1}},
-		"cp, and chown -R":        {key: File{Changed: 1}, dump: File{Modified: 1e9, Changed: 1}, atStart: PutBack, running: PutBack},
-		"cp -a of the volume":     {key: File{Inode: 1, Changed: 1}, dump: File{Inode: 1, Changed: 1}},
-		"cp -r of the volume":     {key: File{Inode: 1, Modified: 1, Changed: 1}, dump: File{Inode: 1, Modified: 1, Changed: 1}},
-		"another dump, same time": {dump: File{Digest: "other", Listed: true}, atStart: Foreign, running: Foreign},
+		"a newer dump":                {Data{Time: then + 1, ByRedis: true}, false, true, Import, Refuse},
+		"an older dump":               {Data{Time: then - 1, ByRedis: true}, false, false, Refuse, Refuse},
+		"a dump of the same second":   {Data{Time: then, ByRedis: true}, false, false, Refuse, Refuse},
+		"an empty dump":               {Data{Time: began, ByRedis: true, Empty: true}, false, false, Serve, Serve},
+		"another dump of Quord":       {Data{Time: began}, false, false, Refuse, Refuse},
+		"more commands":               {Data{AppendOnly: true}, true, true, Import, Refuse},
+		"fewer commands":              {Data{Time: then, Size: 5, ByRedis: true, AppendOnly: true}, false, false, Refuse, Refuse},
+		"other commands":              {Data{Time: then, Size: 20, ByRedis: true, AppendOnly: true}, false, true, Refuse, Refuse},
+		"commands without their base": {Data{ByRedis: true, AppendOnly: true}, false, true, Refuse, Refuse},
 	} {
-		if c.dump.Digest == "" {
-			c.dump.Digest, c.dump.Saved = "dump", true
-		}
-		before, after := viewOf(File{}, File{Digest: "dump"}), viewOf(c.key, c.dump)
-		started, running := New(before, 0), New(before, 0)
-		started.Start(after, Written)
-		running.Notice(after)
-		started.Start(after, Written) // the next start remembers
-		if kept := len(started.Plan(after, []string{"dump"}).Keep) > 0; kept != (c.doubtful || c.atStart > InPlace) {
-			t.Errorf("%s: a save keeps the file: %t", name, kept)
-		}
-		for least := Touched; least <= Foreign; least++ {
-			if len(started.Beyond(after, least)) > 0 != (c.atStart >= least) || len(running.Beyond(after, least)) > 0 != (c.running >= least) {
-				t.Errorf("%s: a start has %+v, and a running node %+v", name, started.Known, running.Known)
+		first := viewOf(File{Digest: "first"})
+		first.Data = Data{Digest: "first", Size: 10, Time: then}
+		v := viewOf(File{Digest: "later"})
+		v.Data, v.Continues = c.data, c.continues
+		for stored, want := range map[Mark]Verdict{Unwritten: c.unwritten, Saved: c.written, Written: c.written, Unwritten[:5]: c.written} {
+			r, lenient, old, other := New(first, began), New(first, began), Record{}, New(first, began)
+			lenient.Strict, other.Key.Digest = false, "of another node"
+			if got := r.Decide(v, r.Start(v, stored)); got != want {
+				t.Errorf("%s, with the mark %q: got %d, want %d", name, stored, got, want)
+			}
+			if got := lenient.Decide(v, lenient.Start(v, stored)); got != map[bool]Verdict{false: Serve, true: want}[c.isNew] {
+				t.Errorf("%s, with the mark %q and a record of release 0.7.0: got %d", name, stored, got)
+			}
+			if old.Decide(v, old.Start(v, stored)) != Serve || other.Decide(v, other.Start(v, stored)) != Serve {
+				t.Errorf("%s: a node without its record does not start", name)
 			}
 		}
 	}
 }
 
-// Only newer data of Redis replaces a node or stops it.
-func TestVerdicts(t *testing.T) {
-	const then, began = 100, 200
-	for name, c := range map[string]struct {
-		data               Data
-		continues          bool
-		unwritten, written Verdict
-	}{
-		"a newer dump":                {Data{Time: then + 1, ByRedis: true}, false, Import, Refuse},
-		"an older dump":               {Data{Time: then - 1, ByRedis: true}, false, Serve, Serve},
-		"a dump of the same second":   {Data{Time: then, ByRedis: true}, false, Serve, Serve},
-		"an empty dump":               {Data{Time: began, ByRedis: true, Empty: true}, false, Serve, Serve},
-		"a dump of Quord":             {Data{Time: began}, false, Serve, Serve},
-		"more commands":               {Data{AppendOnly: true}, true, Import, Refuse},
-		"fewer commands":              {Data{Time: then, Size: 5, ByRedis: true, AppendOnly: true}, false, Serve, Serve},
-		"other commands":              {Data{Time: then, Size: 20, ByRedis: true, AppendOnly: true}, false, Refuse, Refuse},
-		"commands without their base": {Data{ByRedis: true, AppendOnly: true}, false, Refuse, Refuse},
-	} {
-		first := viewOf(File{}, File{Digest: "first"})
-		first.Data = Data{Digest: "first", Size: 10, Time: then}
-		v := viewOf(File{}, File{Digest: "later"})
-		v.Data, v.Continues = c.data, c.continues
-		for stored, want := range map[Mark]Verdict{Unwritten: c.unwritten, Saved: c.written, Written: c.written, Unwritten[:5]: c.written} {
-			r, old, other := New(first, began), Record{}, New(first, began)
-			other.Key.Digest = "of another node"
-			if got := r.Decide(v, r.Start(v, stored)); got != want {
-				t.Errorf("%s, with the mark %q: got %d, want %d", name, stored, got, want)
-			}
-			if old.Decide(v, old.Start(v, stored)) != Serve || other.Decide(v, other.Start(v, stored)) != Serve {
-				t.Errorf("%s: a node without its record does not start", name)
-			}
+// After an upgrade, the node goes on beside the files that it has found, and beside no others.
+func TestTheFilesOfAnEarlierReleaseStayAccepted(t *testing.T) {
+	var r Record
+	found, other := viewOf(File{Digest: "found"}), viewOf(File{Digest: "other"})
+	for range 2 {
+		if r.Decide(found, r.Start(found, Written)) != Serve {
+			t.Fatal("the node does not start")
+		}
+		r.Started(found)
+	}
+	if r.Decide(other, r.Start(other, Written)) != Refuse {
+		t.Error("the node starts beside another file")
+	}
+	r.Wrote(viewOf(File{Digest: "saved", Own: true}), []string{"dump"})
+	if r.Decide(found, r.Start(found, Saved)) != Refuse {
+		t.Error("the node starts beside a file that was put back after a save")
+	}
+	if found.Left = true; new(Record).Decide(found, Written) != Refuse {
+		t.Error("the node starts although Redis has taken over")
+	}
+}
+
+// A file that has got another owner may be unreadable. Unless its size differs, that proves no other data.
+func TestAnUnreadableFile(t *testing.T) {
+	for digest, want := range map[string]Verdict{"12-": Serve, "1-": Refuse} {
+		r, v := New(viewOf(File{Digest: "12-abc"}), 0), viewOf(File{Digest: digest})
+		if got := r.Decide(v, r.Start(v, Written)); got != want {
+			t.Errorf("%s: got %d, want %d", digest, got, want)
 		}
 	}
 }
@@ -92,14 +89,14 @@ func TestADumpAfterAnAppendOnlyImport(t *testing.T) {
 		appendOnly      bool
 		want            Verdict
 	}{
-		{100, began - 1, false, Serve},
+		{100, began - 1, false, Refuse},
 		{100, began, false, Import},
-		{100, 99, true, Serve},
+		{100, 99, true, Refuse},
 		{100, 101, true, Import},
 		{0, began - 1, true, Refuse},
 		{0, began, true, Import},
 	} {
-		first := viewOf(File{}, File{Digest: "first"})
+		first := viewOf(File{Digest: "first"})
 		first.Data = Data{Digest: "first", Size: 10, Time: c.imported, AppendOnly: true}
 		stored, err := json.Marshal(New(first, began))
 		if err != nil {
@@ -109,24 +106,10 @@ func TestADumpAfterAnAppendOnlyImport(t *testing.T) {
 		if err := json.Unmarshal(stored, &r); err != nil {
 			t.Fatal(err)
 		}
-		v := viewOf(File{}, File{Digest: "later"})
+		v := viewOf(File{Digest: "later"})
 		v.Data = Data{Time: c.later, AppendOnly: c.appendOnly, ByRedis: true}
 		if got := r.Decide(v, r.Start(v, Unwritten)); got != c.want {
 			t.Errorf("%+v: got %d", c, got)
-		}
-	}
-}
-
-// Kubernetes may change all owners at every start. After a stop that has saved, that must not leave one more dump each time.
-func TestNewOwnersAfterAStopKeepNothing(t *testing.T) {
-	before := viewOf(File{}, File{Digest: "dump", Saved: true})
-	after := viewOf(File{Changed: 1}, File{Digest: "dump", Changed: 1, Saved: true})
-	for _, whole := range []bool{false, true} {
-		r := New(before, 0)
-		r.Whole = whole
-		r.Start(after, Saved)
-		if kept := r.Plan(after, []string{"dump"}).Keep; len(kept) > 0 {
-			t.Errorf("whole: %t, and a save keeps %v", whole, kept)
 		}
 	}
 }
@@ -135,10 +118,10 @@ func TestNewOwnersAfterAStopKeepNothing(t *testing.T) {
 func TestCommandsAfterASave(t *testing.T) {
 	const then = 100
 	for _, saved := range []int64{then - 1, then, then + 1} {
-		first := viewOf(File{}, File{Digest: "first"})
+		first := viewOf(File{Digest: "first"})
 		first.Data = Data{Digest: "first", Size: 10, Time: then, AppendOnly: true}
 		v := View{
-			Key: first.Key, Files: map[string]File{"base": {Digest: "base", Saved: true}, "commands": {Digest: "commands"}},
+			Key: first.Key, Files: map[string]File{"base": {Digest: "base", Own: true}, "commands": {Digest: "commands"}},
 			Loaded: []string{"base", "commands"}, Data: Data{Size: 5, Time: saved, AppendOnly: true, ByRedis: true},
 		}
 		for stored, want := range map[Mark]Verdict{Unwritten: Import, Saved: Refuse, Written: Refuse} {

@@ -2,7 +2,7 @@ package lineage
 
 // View describes the directory of Redis at one moment.
 type View struct {
-	// Key is the node's key, which is never rewritten. So it shows the history of the whole volume. It is zero if there is none yet.
+	// Key is the node's key, which is never rewritten. It is zero if there is none yet.
 	Key File
 	// Files has the files with data of Redis, by their names. Manifests and empty files have none.
 	Files map[string]File
@@ -11,19 +11,16 @@ type View struct {
 	Data   Data
 	// Continues is set if Data begins with all of Record.Imported, as an append-only file that has grown.
 	Continues bool
+	// Left is set if the node has saved for the way back to Redis, and has not started since.
+	Left bool
 }
 
 // File describes one file.
 type File struct {
-	// Digest identifies the content.
+	// Digest identifies the content. It begins with the size, and has only that if the file cannot be read.
 	Digest string `json:"digest"`
-	// Inode, Modified and Changed are those of stat(2), with times in nanoseconds.
-	Inode    uint64 `json:"inode"`
-	Modified int64  `json:"modified"`
-	Changed  int64  `json:"changed"`
-
-	// Saved is set if the content has the mark of the node's latest save.
-	Saved bool `json:"-"`
+	// Own is set if the content has the mark of the node's latest save, or of a file that a client has fetched and no save has outdated.
+	Own bool `json:"-"`
 	// Listed is set if the file has the size and the time that it had at the import. Releases before 0.7.0 have recorded only these.
 	Listed bool `json:"-"`
 }
@@ -38,7 +35,7 @@ type Data struct {
 	AppendOnly bool `json:"append_only"`
 	// ByRedis is set if a Redis has written some of it.
 	ByRedis bool `json:"-"`
-	// Empty is set if it has no key and no command.
+	// Empty is set if it has no key and no command, or is no file of Redis.
 	Empty bool `json:"-"`
 }
 

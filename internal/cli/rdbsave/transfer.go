@@ -23,11 +23,16 @@ type transfer struct {
 
 // Prepare is a server.PrepareRDB. It reads all keys, so a key that the file cannot hold is reported before the first byte.
 func Prepare(ctx context.Context, connect func() net.Conn, memory int64) (server.RDB, error) {
+	return PrepareMarked(ctx, connect, memory, rand.Text())
+}
+
+// PrepareMarked is like Prepare for a file with some mark, which no other file may have.
+func PrepareMarked(ctx context.Context, connect func() net.Conn, memory int64, mark string) (server.RDB, error) {
 	cut, err := Open(ctx, connect, memory)
 	if err != nil {
 		return nil, err
 	}
-	t := &transfer{Cut: cut, mark: rand.Text()}
+	t := &transfer{Cut: cut, mark: mark}
 	summary, err := cut.Write(ctx, &t.size, t.mark, rdb.OfRedis)
 	if err != nil {
 		cut.Close()

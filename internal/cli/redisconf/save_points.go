@@ -1,7 +1,9 @@
 package redisconf
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -47,4 +49,22 @@ func (l *loader) shownPoints() string {
 		points = append(points, fmt.Sprint(p.Seconds, p.Changes))
 	}
 	return strings.Join(points, " ")
+}
+
+var stopWords = map[server.StopMode]string{server.StopPlain: "default", server.StopSaving: "save", server.StopNotSaving: "nosave"}
+
+// setStopMode applies shutdown-on-sigterm or shutdown-on-sigint. Their other words have no meaning for a node that has no replicas,
+// and stops also if its save fails.
+func setStopMode(into *server.StopMode, value string) error {
+	for word := range strings.FieldsSeq(strings.ToLower(value)) {
+		switch {
+		case word == "save" && *into != server.StopNotSaving:
+			*into = server.StopSaving
+		case word == "nosave" && *into != server.StopSaving:
+			*into = server.StopNotSaving
+		case !slices.Contains([]string{"default", "now", "force", "safe", "failover"}, word):
+			return errors.New("want default, or either save or nosave, with or without now and force")
+		}
+	}
+	return nil
 }

@@ -46,6 +46,8 @@ type Settings struct {
 	Files Files
 	// SavePoints is empty if the node saves only when a client asks.
 	SavePoints []server.SavePoint
+	// OnSIGTERM and OnSIGINT tell whether the stop after these signals saves.
+	OnSIGTERM, OnSIGINT server.StopMode
 	// Shown has further values for CONFIG GET.
 	Shown map[string]string
 
@@ -74,6 +76,9 @@ type Files struct {
 	// Leaving is set if the user goes back to Redis. Such a start imports nothing.
 	Leaving bool
 }
+
+// DefaultFiles are those of a Redis without settings.
+var DefaultFiles = Files{RDB: "dump.rdb", AOF: "appendonly.aof", AOFDir: "appendonlydir", LoadTruncated: true}
 
 // loader translates directives into Settings.
 type loader struct {
@@ -105,7 +110,7 @@ func Load(args []string, stdin string, environ []string) (*Settings, error) {
 	l := &loader{
 		Settings: Settings{
 			Protected: true, Parameters: map[string]string{}, OfImage: map[string]bool{},
-			Files: Files{RDB: "dump.rdb", AOF: "appendonly.aof", AOFDir: "appendonlydir", LoadTruncated: true},
+			Files: DefaultFiles,
 		},
 		reader: reader{dir: cmp.Or(variable(environ, "QUORD_DIR"), "."), hasDir: variable(environ, "QUORD_DIR") != ""},
 		flags:  map[string]string{}, port: "6379", hosts: []string{"*", "-::*"},
@@ -191,6 +196,13 @@ func (l *loader) complete(environ []string) (err error) {
 			return fmt.Errorf("QUORD_HTTP_ADDR: %w", err)
 		}
 	}
+	users, err := l.declaredUsers()
+	if err != nil {
+		return err
+	}
+	if allHavePasswords(users) { // the check of the HTTP address knows only requirepass
+		l.flags["insecure"] = "true"
+	}
 	l.Node, err = config.LoadStandalone(l.flags, environ)
 	if err != nil {
 		return err
@@ -214,7 +226,7 @@ func (l *loader) complete(environ []string) (err error) {
 		l.NotifySocket = variable(environ, "NOTIFY_SOCKET")
 	}
 	l.Daemonize = l.Daemonize && l.NotifySocket == ""
-	if err := l.loadUsers(); err != nil {
+	if err := l.loadUsers(users); err != nil {
 		return err
 	}
 	// The node gets these after an import, which must evict nothing. And CONFIG SET could not remove a node's own password.
@@ -246,6 +258,7 @@ func (l *loader) complete(environ []string) (err error) {
 		"unixsocket": l.Node.UnixSocket, "unixsocketperm": fmt.Sprintf("%o", l.Node.UnixSocketPerm),
 		"aclfile": l.aclFile, "logfile": l.LogFile, "pidfile": l.PIDFile,
 		"dbfilename": l.Files.RDB, "appendfilename": l.Files.AOF, "appenddirname": l.Files.AOFDir, "save": l.shownPoints(),
+		"shutdown-on-sigterm": stopWords[l.OnSIGTERM], "shutdown-on-sigint": stopWords[l.OnSIGINT],
 	}
 	return err
 }
@@ -304,6 +317,9 @@ var applied = map[string]func(l *loader, value string) error{
 	"dbfilename":     func(l *loader, v string) error { return setFileName(&l.Files.RDB, v) },
 	"appendfilename": func(l *loader, v string) error { return setFileName(&l.Files.AOF, v) },
 	"appenddirname":  func(l *loader, v string) error { return setFileName(&l.Files.AOFDir, v) },
+
+	"shutdown-on-sigterm": func(l *loader, v string) error { return setStopMode(&l.OnSIGTERM, v) },
+	"shutdown-on-sigint":  func(l *loader, v string) error { return setStopMode(&l.OnSIGINT, v) },
 
 	"aof-load-truncated": func(l *loader, v string) error { return choose(&l.Files.LoadTruncated, v, yesOrNo) },
 }

@@ -14,14 +14,9 @@ import (
 	"github.com/quorddb/quord/internal/redis/command"
 )
 
-// loadUsers sets Users. As in Redis, a line for the default user takes the place of requirepass. But requirepass holds beside an ACL
+// loadUsers sets Users from the declared ones. As in Redis, a line for the default user takes the place of requirepass. But requirepass holds beside an ACL
 // file without such a line, where Redis drops it.
-func (l *loader) loadUsers() error {
-	users, err := l.declaredUsers()
-	if err != nil {
-		return err
-	}
-	isDefault := func(u acl.Named) bool { return u.Name == acl.Default }
+func (l *loader) loadUsers(users []acl.Named) (err error) {
 	switch {
 	case !slices.ContainsFunc(users, isDefault):
 		rules := []string{acl.Default, "on", "~*", "&*", "+@all", "nopass"}
@@ -64,6 +59,13 @@ func (l *loader) loadUsers() error {
 		}
 	}
 	return nil
+}
+
+func isDefault(u acl.Named) bool { return u.Name == acl.Default }
+
+// allHavePasswords reports whether the declared users include the default one, and none lets a client in without a password.
+func allHavePasswords(users []acl.Named) bool {
+	return slices.ContainsFunc(users, isDefault) && !slices.ContainsFunc(users, func(u acl.Named) bool { return u.Enabled && u.NoPassword })
 }
 
 // declaredUsers returns the users of the ACL file, or those of the directives.

@@ -4,9 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"log/slog"
+	"maps"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -40,18 +41,21 @@ type Dir struct {
 	redis   redisDir
 	lock    *os.File // the directory itself
 	source  string   // the file to import, or ""
-	listing string   // the files of Redis when source was chosen
 	ignored []string // the files that this start has been told to do without
 	// overlaid is set if a copy was put over the directory, and suspected if it has the file of lineage.Record.Suspected.
 	overlaid, suspected bool
 	prepared            bool // Prepare has succeeded
 
 	lineage lineage.Record
+	atStart lineage.View // the files on which the verdict rests, until the first save
 	// ownRuns had files, and ownLineage was the stored record, after the latest change by this process.
 	ownRuns    []lineage.Run
 	ownLineage []byte
 
 	writes writeMark
+	// fetchIsCurrent is set while the node has taken no write since the latest Fetch.
+	fetchIsCurrent atomic.Bool
+
 	rename func(from, to string) error // for the files of Redis; tests let it fail
 }
 
@@ -145,7 +149,7 @@ func (d *Dir) planImport() error {
 	if err != nil || !incomplete && node.Exists(d.Path) {
 		return err
 	}
-	d.listing = d.redis.listing()
+	d.atStart = d.lookAtStart()
 	d.source, err = d.redis.loaded()
 	switch {
 	case err != nil:
@@ -158,7 +162,7 @@ func (d *Dir) planImport() error {
 		err = d.deleteNode()
 	}
 	importing := filepath.Join(d.Path, importingFile)
-	return errors.Join(err, os.WriteFile(importing, []byte(d.listing), 0o600), syncPath(importing), d.lock.Sync())
+	return errors.Join(err, os.WriteFile(importing, nil, 0o600), syncPath(importing), d.lock.Sync())
 }
 
 // claim records the names of the files of Redis for a new node, and refuses other names for an existing one. Instances of Redis may share
@@ -166,10 +170,9 @@ func (d *Dir) planImport() error {
 func (d *Dir) claim() error {
 	path, now := filepath.Join(d.Path, namesFile), d.redis.Files
 	if !node.Exists(d.Path) {
-		text := fmt.Appendf(nil, namesLine, now.RDB, now.AppendOnly, now.AOFDir, now.AOF)
-		return errors.Join(os.WriteFile(path, text, 0o600), syncPath(path), d.lock.Sync())
+		return errors.Join(os.WriteFile(path, []byte(d.redis.names()), 0o600), syncPath(path), d.lock.Sync())
 	}
-	then, err := readNames(d.Path)
+	then, err := readNames(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -190,9 +193,13 @@ func (d *Dir) claim() error {
 
 const namesLine = "dbfilename %q appendonly %t appenddirname %q appendfilename %q\n"
 
-// readNames returns the names that claim has recorded for the node in dir.
-func readNames(dir string) (f redisconf.Files, _ error) {
-	text, err := os.ReadFile(filepath.Join(dir, namesFile))
+func (r redisDir) names() string {
+	return fmt.Sprintf(namesLine, r.RDB, r.AppendOnly, r.AOFDir, r.AOF)
+}
+
+// readNames returns the names in a file with a namesLine.
+func readNames(path string) (f redisconf.Files, _ error) {
+	text, err := os.ReadFile(path)
 	if err == nil {
 		_, err = fmt.Sscanf(string(text), namesLine, &f.RDB, &f.AppendOnly, &f.AOFDir, &f.AOF)
 	}
@@ -212,10 +219,11 @@ func (d *Dir) deleteNode() error {
 
 // finishImport records that the node has all data of Redis. It fails if the files have changed since planImport, as by a last save.
 func (d *Dir) finishImport() error {
-	if d.redis.listing() != d.listing {
+	v := d.look()
+	if !maps.EqualFunc(v.Files, d.atStart.Files, func(a, b lineage.File) bool { return a.Digest == b.Digest }) {
 		return fmt.Errorf("the files of Redis in %s have changed during the import: wait until Redis has stopped, and start again", d.redis.path)
 	}
-	d.lineage.Notice(d.look()) // the node now has its key
+	d.lineage.Key = v.Key
 	if err := d.nextRun(); err != nil {
 		return err
 	}
@@ -223,26 +231,6 @@ func (d *Dir) finishImport() error {
 		return err
 	}
 	return d.lock.Sync()
-}
-
-// DirForServe returns the directory of the node for `quord serve --dir path`. That is the one which redis-server has made below path, if
-// there is one. It refuses an incomplete import and an outdated node, and warns if a new node would lack the data of Redis beside it.
-func DirForServe(path string, log *slog.Logger) (string, error) {
-	importing := func(dir string) bool {
-		is, _ := exists(filepath.Join(dir, importingFile)) // the node reports a directory that cannot be read
-		return is
-	}
-	if below := filepath.Join(path, nodeDir); !node.Exists(path) && (node.Exists(below) || importing(below)) {
-		path = below
-	}
-	if importing(path) {
-		return "", fmt.Errorf("the import into %s has not finished: `quord redis-server` repeats it", path)
-	}
-	if files := (redisDir{path: path}).dataFiles(); len(files) > 0 && !node.Exists(path) {
-		log.Warn("the directory has data of Redis, which `quord serve` does not load: `quord import FILE` does", "files", files)
-	}
-	warnOfNewerData(path, log)
-	return path, resume(path)
 }
 
 // isNamed reports whether path still leads to an open file. After an error, it returns false.

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -18,6 +17,9 @@ import (
 var contents = map[string]string{
 	"nokeys":   "REDIS0011\xff\x00\x00\x00\x00\x00\x00\x00\x00",
 	"key":      "REDIS0011\x00\x01k\x01v\xff\x00\x00\x00\x00\x00\x00\x00\x00",
+	"other":    "REDIS0011\x00\x01k\x01w\xff\x00\x00\x00\x00\x00\x00\x00\x00",
+	"early":    rdbFile([]string{"k"}, "ctime", "1"),
+	"late":     rdbFile([]string{"k"}, "ctime", "2"),
 	"command":  "*2\r\n$4\r\nINCR\r\n$1\r\nn\r\n",
 	"manifest": "file a.aof.1.base.rdb seq 1 type b\nfile a.aof.1.incr.aof seq 1 type i\n",
 }
@@ -58,8 +60,9 @@ func TestWhatAStartImports(t *testing.T) {
 		{files: parts, error: "would load only snapshot"},
 		{files: "log/a.aof.1.incr.aof", appendOnly: true, error: "has data of Redis"},
 		{files: "other.rdb", error: "other.rdb"},
-		{files: "snapshot " + parts, error: "would load only snapshot, which is older"},
-		{files: "snapshot a.aof=command", error: "has data of Redis (a.aof)"},
+		{files: parts + "log/a.aof.1.base.rdb=late snapshot=early", error: "would load only snapshot, which is older"},
+		{files: "snapshot=late " + parts + "log/a.aof.1.base.rdb=early", source: "snapshot"}, // the times of the files prove nothing
+		{files: "snapshot a.aof=command", source: "snapshot"},
 		{files: "snapshot other.rdb " + unused, source: "snapshot"},
 		{files: "snapshot " + unused, appendOnly: true, error: "has data of Redis (snapshot)"},
 		{files: "snapshot a.aof=", appendOnly: true, error: "a.aof, which has no keys"},
@@ -93,9 +96,9 @@ func TestWhatAStartImports(t *testing.T) {
 	}
 }
 
-// A last save during the import, or a backup that arrives with its old time, must not go unnoticed.
-func TestChangedFilesAreNoticed(t *testing.T) {
-	for _, change := range []string{"snapshot=nokeys", "notes.txt snapshot", "other.rdb"} { // another size, another time, another name
+// A last save during the import must not go unnoticed. A new time alone is no change.
+func TestFilesThatChangeDuringTheImport(t *testing.T) {
+	for change, fails := range map[string]bool{"snapshot=other": true, "other.rdb": true, "notes.txt snapshot": false} {
 		t.Chdir(t.TempDir())
 		writeFiles(t, "snapshot")
 		d, err := OpenDir(".", redisconf.Files{RDB: "snapshot", AOF: "a.aof", AOFDir: "log"})
@@ -103,49 +106,9 @@ func TestChangedFilesAreNoticed(t *testing.T) {
 			t.Fatal(err)
 		}
 		writeFiles(t, change)
-		if err := d.finishImport(); err == nil || !strings.Contains(err.Error(), "changed during the import") {
+		if err := errors.Join(d.finishImport(), d.Close()); fails != (err != nil) || fails && !strings.Contains(err.Error(), "changed during the import") {
 			t.Errorf("%s: the import ends with %v", change, err)
 		}
-
-		_ = os.Remove("other.rdb") // only one case has it
-		writeFiles(t, "notes.txt notes.txt snapshot")
-		if err := errors.Join(d.planImport(), d.beginLineage(), d.finishImport()); err != nil {
-			t.Fatalf("%s: the next import ends with %v", change, err)
-		}
-		warns := func() bool {
-			var log strings.Builder
-			if err := d.checkNewFiles(func() bool { return false }, slog.New(slog.NewTextHandler(&log, nil))); err != nil {
-				t.Fatal(err)
-			}
-			return strings.Contains(log.String(), "are not loaded")
-		}
-		before := warns()
-		writeFiles(t, change)
-		if after := warns(); d.Close() != nil || before || !after {
-			t.Errorf("%s: a start warns before the change: %v, and after it: %v", change, before, after)
-		}
-	}
-}
-
-// Users of Redis restore a dump by copying it over the old one. A node without keys must not start beside it, whatever it has imported.
-func TestAnEmptyNodeDoesNotStartBesideANewDump(t *testing.T) {
-	t.Chdir(t.TempDir())
-	writeFiles(t, "snapshot=nokeys")
-	d, err := OpenDir(".", redisconf.Files{RDB: "snapshot", AOF: "a.aof", AOFDir: "log"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := errors.Join(d.finishImport(), d.Close()); err != nil {
-		t.Fatal(err)
-	}
-	start := func() error { return d.checkNewFiles(func() bool { return true }, slog.New(slog.DiscardHandler)) }
-	writeFiles(t, "notes.txt snapshot=nokeys")
-	if err := start(); err != nil {
-		t.Errorf("beside a newer dump without keys: %v", err)
-	}
-	writeFiles(t, "snapshot")
-	if err := start(); err == nil || !strings.Contains(err.Error(), "move quord-node away to import") {
-		t.Errorf("beside a dump with a key: %v", err)
 	}
 }
 

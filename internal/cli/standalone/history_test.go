@@ -41,11 +41,13 @@ type world struct {
 	written  bool              // the node may have taken writes since its import
 	unsaved  bool              // or since its latest save
 	imported bool              // its first start had files
-	old      bool              // it is from before release 0.7.0
+	old      bool              // it is from before release 0.7.0, and has not started since
 	wentOn   bool              // Redis has written last, and not to a backup
 	restored bool              // a backup has come back since the latest import or save
-	copied   bool              // the volume was copied since the latest start
-	unclear  bool              // the files do not show their history
+	unclear  bool              // the node may or may not know the files that are there
+	halfDone bool              // a save was killed since the latest one that has ended
+	latest   string            // the file of that one
+	atStart  map[string]string // placed at the latest start, until a save
 	placed   map[string]string // the files that others have written since the latest import or save
 	own      map[string]string // the files after the latest import or save
 	early    int64             // 0, or a Unix time between the copy of the files for a trial and its start
@@ -182,11 +184,12 @@ func (w *world) restore() {
 	maps.DeleteFunc(w.placed, func(name string, _ string) bool { return name != w.RDB })
 	for name, text := range w.backup {
 		if name == w.RDB || w.AppendOnly {
-			w.place(name, text)
-			w.unclear = w.unclear || text == w.own[name] && name != w.manifest() && (!w.unsaved || w.copied)
+			if w.place(name, text); text == w.own[name] || text == w.latest {
+				delete(w.placed, name)
+			}
 		}
 	}
-	w.wentOn, w.restored = false, true
+	w.wentOn, w.restored, w.unclear = false, true, w.unclear || w.halfDone
 }
 
 // copyVolume moves all files to another disk, with or without their times.
@@ -201,8 +204,21 @@ func (w *world) copyVolume() {
 		}
 		return errors.Join(err, os.Chtimes(filepath.Join(to, name), at, at))
 	}))
-	w.path, w.copied = to, true
-	w.unclear = w.unclear || w.restored || w.old
+	w.path = to
+}
+
+// loadsOtherData reports whether Redis would load keys, and a file that another program has written.
+func (w *world) loadsOtherData() bool {
+	paths, err := redisfile.Parts(w.at(w.manifest()))
+	if err != nil || !w.AppendOnly {
+		paths = []string{w.at(w.RDB)}
+	}
+	other, all := false, ""
+	for _, path := range paths {
+		name, _ := filepath.Rel(w.path, path)
+		other, all = other || w.placed[name] != "", all+w.read(name)
+	}
+	return other && keyName.MatchString(all)
 }
 
 // open takes the steps of a start. It returns whether they have imported, and its log.
@@ -225,8 +241,8 @@ func (w *world) open(files redisconf.Files) (imported bool, log string, _ error)
 	if err != nil {
 		return false, "", errors.Join(err, d.Close())
 	}
-	if w.node, w.copied = d, false; !d.RanBefore {
-		w.written, w.imported, w.old = false, d.source != "", false
+	if w.node, w.atStart, w.old = d, maps.Clone(w.placed), false; !d.RanBefore {
+		w.written, w.imported, w.latest, w.halfDone = false, d.source != "", "", false
 		w.agree()
 		w.unsaved = false
 		if w.imported {
@@ -246,7 +262,7 @@ func (w *world) agree() {
 func (w *world) start() bool {
 	isFirst, before := w.read(nodeDir+"/node.key") == "", w.nodeKeys()
 	inFiles, whole := w.redisKeys()
-	was := *w
+	was, other := *w, w.loadsOtherData()
 	time.Sleep(2 * time.Second) // in virtual time, for early
 	imported, log, err := w.open(w.Files)
 	w.note(map[bool]string{false: "start", true: "refusal"}[err != nil])
@@ -263,21 +279,20 @@ func (w *world) start() bool {
 		if !was.wentOn && !was.restored || slices.Max(inFiles) < slices.Max(append(before, "")) && !was.AppendOnly {
 			w.fail("the node has imported older files: %v after %v", inFiles, before)
 		}
-	case was.old && err != nil && len(before) > 0:
+	case was.old && err != nil:
 		w.fail("an old node is refused: %v", err)
 	case was.wentOn && !was.old && err == nil:
 		w.fail("the node starts without the writes of Redis: %s", log)
 	case was.wentOn && was.imported && !was.written && !was.old && !was.unclear && !was.restored && whole && !w.AppendOnly:
 		w.fail("a node without writes has not imported: %v", err)
 	case was.unclear:
-	case !touched && (err != nil || log != ""):
-		w.fail("nobody has touched the files: %v %s", err, log)
-	case touched && err == nil && !strings.Contains(log, "are not loaded"):
-		w.fail("no warning of %v", slices.Collect(maps.Keys(was.placed)))
-	case touched && err == nil && len(before) == 0 && !was.old && keyName.MatchString(fmt.Sprint(was.placed)):
-		w.fail("a node without keys starts beside %v", inFiles)
+	case other != (err != nil):
+		w.fail("Redis would load other data: %t, and the start returns %v", other, err)
+	case err == nil && touched != strings.Contains(log, "is not loaded"):
+		w.fail("others have written %v, and the log is %q", slices.Collect(maps.Keys(was.placed)), log)
 	}
 	if err == nil {
+		w.wentOn = false
 		return true
 	}
 	if w.random.IntN(2) == 0 {
@@ -326,19 +341,23 @@ func (w *world) save(job operator.Job, renamings int) bool {
 			w.fail("the save has destroyed %s", name)
 		}
 	}
+	changed := maps.Clone(w.placed)
+	maps.DeleteFunc(changed, func(name, text string) bool { return w.atStart[name] == text })
 	switch inFiles, _ := w.redisKeys(); {
 	case errors.Is(err, errKilled):
 		w.note("kill in a save")
-		w.written, w.unsaved, w.unclear, w.wentOn = true, true, true, false
+		w.written, w.unsaved, w.halfDone, w.wentOn = true, true, true, false
+		maps.DeleteFunc(w.placed, func(name, text string) bool { return w.read(name) != text })
 		w.kill()
-	case err == nil && job.Unasked && len(w.placed) > 0 && !w.unclear:
-		w.fail("an unasked save has replaced %v", slices.Collect(maps.Keys(w.placed)))
+	case err == nil && job.Unasked && len(changed) > 0 && !w.unclear:
+		w.fail("an unasked save has replaced %v", slices.Collect(maps.Keys(changed)))
 	case err == nil && !slices.Equal(inFiles, w.nodeKeys()):
 		w.fail("Redis would load %v, want %v", inFiles, w.nodeKeys())
 	case err == nil:
 		w.note(fmt.Sprintf("save %+v", job))
 		w.agree()
-	case !job.Unasked || len(w.placed) == 0 && !w.unclear && runtime.GOOS == "linux":
+		w.latest, w.halfDone, w.atStart = w.read(w.RDB), false, nil
+	case !job.Unasked || len(changed) == 0 && !w.unclear && runtime.GOOS == "linux":
 		w.fail("the save has failed: %v", err)
 	case !maps.Equal(before, w.files()):
 		w.fail("a skipped save has changed the files: %v", err)
@@ -380,9 +399,12 @@ func (w *world) step() bool {
 		w.runRedis()
 	case !running && n < 10:
 		w.copyVolume()
-	case !running && n < 11 && len(w.placed) == 0 && !w.copied && w.random.IntN(2) == 0 && os.Remove(w.at(nodeDir+"/"+lineageFile)) == nil:
+	case !running && n < 11 && len(w.placed) == 0 && w.random.IntN(2) == 0 && os.Remove(w.at(nodeDir+"/"+lineageFile)) == nil:
 		w.note("as an earlier release")
-		w.old, w.unclear = true, true // it may have recorded other times
+		w.old, w.written, w.unclear = true, true, true
+		if !w.AppendOnly { // the model has no list of the imported files, so these would stay foreign
+			w.must(os.RemoveAll(w.at(w.AOFDir)))
+		}
 	case !running:
 		return w.start()
 	case n < 7:
@@ -404,8 +426,8 @@ func (w *world) step() bool {
 	return true
 }
 
-// In any use of the two servers and their files, no write is lost without a refusal or a warning, no file of Redis is destroyed,
-// and a node with untouched files starts in silence.
+// In any use of the two servers and their files, no write is lost without a refusal or a warning, and no file of Redis is destroyed.
+// A start fails only beside other data, also after a copy of the volume or a kill in a save.
 func TestDrawnHistoriesOfBothServers(t *testing.T) {
 	seen := map[string]int{}
 	for seed := range short.Choose(uint64(20), 4) {

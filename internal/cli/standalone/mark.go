@@ -56,6 +56,9 @@ func (m *writeMark) suspend(replace func() error) error {
 
 // BeforeWrite withdraws the mark. Only the first call in a process waits for the disk. After an error, the node must not write.
 func (d *Dir) BeforeWrite() error {
+	if d.fetchIsCurrent.Load() {
+		d.fetchIsCurrent.Store(false)
+	}
 	m := &d.writes
 	if m.withdrawn.Load() {
 		return nil

@@ -55,6 +55,10 @@ func (d *Dir) Prepare(ctx context.Context, s *redisconf.Settings, connect func()
 
 func (d *Dir) importData(ctx context.Context, login client.Login, log *slog.Logger) error {
 	log.Info("importing the data of Redis; clients are accepted afterwards", "file", d.source)
+	if files := d.redis.unusedAOF(); len(files) > 0 {
+		log.Warn("without appendonly, the import leaves out these files, as Redis does. They may have later writes",
+			"files", files, "to_load_them_instead", "stop the server, move "+d.Path+" away, and start once with --appendonly yes")
+	}
 	began := time.Now()
 	shown := began
 	p := migrate.NewProgress(slog.NewLogLogger(log.Handler(), slog.LevelWarn).Writer(), func(line string) {
@@ -125,13 +129,13 @@ func keepKeys(ctx context.Context, c *client.Client, s *redisconf.Settings, log 
 	return nil
 }
 
-// applySettings replaces the users and the parameters, and takes the work of the start out of the statistics.
+// applySettings replaces the users and the parameters, ends a pause, and takes the work of the start out of the statistics.
 func applySettings(ctx context.Context, c *client.Client, s *redisconf.Settings) error {
 	set := []any{"CONFIG", "SET"}
 	for name, value := range s.Parameters {
 		set = append(set, name, value)
 	}
-	for _, command := range [][]any{{"QUORD.USERS", "LOAD", s.Users, "REPLACE"}, set, {"SLOWLOG", "RESET"}, {"CONFIG", "RESETSTAT"}} {
+	for _, command := range [][]any{{"QUORD.USERS", "LOAD", s.Users, "REPLACE"}, set, {"CLIENT", "UNPAUSE"}, {"SLOWLOG", "RESET"}, {"CONFIG", "RESETSTAT"}} {
 		if _, err := c.Do(ctx, command...); err != nil {
 			return fmt.Errorf("apply the settings: %w", err)
 		}

@@ -15,7 +15,6 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
-	"time"
 
 	"github.com/quorddb/quord/internal/cli/lineage"
 	"github.com/quorddb/quord/internal/cli/rdbsave"
@@ -46,16 +45,17 @@ type plan struct {
 // save also becomes the base of an append-only file.
 func (d *Dir) planSave(job operator.Job) (p plan, _ error) {
 	r, v, files := d.redis, d.look(), d.redis.loadable()
-	d.lineage.Notice(v)
+	overlaid := d.noticeOverlay()
+	d.lineage.KeepOwn = d.lineage.KeepOwn || overlaid // the marks are those of the copy
 	aof := slices.DeleteFunc(slices.Clone(files), func(name string) bool { return name == r.RDB })
-	foreign := d.lineage.Beyond(v, lineage.Foreign)
+	foreign := d.lineage.Foreign(v)
 	p.leavesAOF = !r.AppendOnly && slices.ContainsFunc(aof, func(name string) bool { return slices.Contains(foreign, name) })
 	p.appendOnly = !p.leavesAOF && (r.AppendOnly || job.Rewrite || len(aof) > 0)
 	if p.leavesAOF && job.Rewrite {
 		return p, errors.New("append-only files have changed since the first start, and may belong to another server: move them away")
 	}
-	p.Save = d.lineage.Plan(v, slices.DeleteFunc(files, func(name string) bool {
-		return p.leavesAOF && name != r.RDB || name == r.manifest() && d.isOwn(name)
+	p.Save = d.lineage.Plan(v, d.atStart, slices.DeleteFunc(files, func(name string) bool {
+		return p.leavesAOF && name != r.RDB || name == r.manifest() && d.isOwn(name) && !d.lineage.KeepOwn
 	}))
 	if slices.Contains(p.Keep, r.manifest()) && d.isOwn(r.base()) && !slices.Contains(p.Keep, r.base()) { // the increments of Redis need it
 		p.Keep = append(p.Keep, r.base())
@@ -63,7 +63,7 @@ func (d *Dir) planSave(job operator.Job) (p plan, _ error) {
 	if !job.Unasked {
 		return p, nil
 	}
-	if d.noticeOverlay() {
+	if overlaid {
 		return p, fmt.Errorf("a copy was put over %s: to restore it, stop the server, move that directory away, and put the copy back again", d.Path)
 	}
 	const advice = "SAVE renames the files of Redis, and writes new ones"
@@ -90,7 +90,7 @@ func (d *Dir) publish(w draftWriter, mark string, job operator.Job, log *slog.Lo
 		err = w.draftAOF(drafts[r.base()], drafts[r.manifest()])
 	}
 	if err == nil {
-		err = d.record(savedFile, strings.Join([]string{mark, d.ownMark(r.RDB), d.ownMark(r.base())}, "\n"))
+		err = d.record(savedFile, strings.Join([]string{mark, d.markIn(r.RDB, savedFile), d.markIn(r.base(), savedFile)}, "\n"))
 	}
 	if err != nil {
 		return err
@@ -109,17 +109,18 @@ func (d *Dir) publish(w draftWriter, mark string, job operator.Job, log *slog.Lo
 			return err
 		}
 		d.lineage.Wrote(d.look(), slices.Collect(maps.Keys(drafts)))
+		d.atStart = lineage.View{}
 		if d.noticeOverlay() {
 			return d.record(savedFile, mark)
 		}
-		return errors.Join(d.record(savedFile, mark), d.storeLineage())
+		return errors.Join(d.record(savedFile, mark), d.forgetFetched(), d.storeLineage())
 	})
 }
 
 // replace renames the files to keep, and then the drafts, which are listed by their final names.
 func (d *Dir) replace(keep []string, drafts map[string]string, log *slog.Logger) error {
 	r := d.redis
-	suffix, now := r.freeSuffix(keptSuffix, keep), time.Now()
+	suffix := r.freeSuffix(keptSuffix, keep)
 	for _, name := range keep {
 		if err := d.rename(r.at(name), r.at(name+suffix)); err != nil {
 			return err
@@ -130,7 +131,6 @@ func (d *Dir) replace(keep []string, drafts map[string]string, log *slog.Logger)
 		if drafts[name] == "" {
 			continue
 		}
-		_ = os.Chtimes(r.at(drafts[name]), now, now) // otherwise an import may call the RDB file older, and ask which one to take
 		if err := errors.Join(d.rename(r.at(drafts[name]), r.at(name)), syncPath(filepath.Dir(r.at(name)))); err != nil {
 			return err
 		}
@@ -176,61 +176,26 @@ func (d *Dir) record(name, text string) error {
 	return errors.Join(os.Rename(path+".new", path), syncPath(d.Path))
 }
 
-// ownMark returns the mark of an RDB file if it is this node's latest save, and otherwise "". An earlier save is there only if somebody
-// has put it back.
-func (d *Dir) ownMark(name string) string {
-	marks, _ := os.ReadFile(filepath.Join(d.Path, savedFile)) // without them, every file is kept
+// markIn returns the mark of an RDB file if savedFile or fetchedFile lists it, and otherwise "".
+func (d *Dir) markIn(name, list string) string {
+	marks, _ := os.ReadFile(filepath.Join(d.Path, list)) // without them, every file is kept
 	if mark := rdbsave.MarkOf(d.redis.beginning(name)); slices.Contains(strings.Fields(string(marks)), mark) {
 		return mark
 	}
 	return ""
 }
 
-// isOwn reports whether the latest save has written a file.
+// isOwn reports whether the latest save has written a file, or a client has fetched it.
 func (d *Dir) isOwn(name string) bool {
 	r := d.redis
 	if name == r.manifest() {
 		return string(r.beginning(name)) == r.ownManifest() && d.isOwn(r.base())
 	}
-	return name != r.AOF && d.ownMark(name) != "" // Redis appends to the former
+	return name != r.AOF && d.markIn(name, savedFile)+d.markIn(name, fetchedFile) != "" // Redis appends to the former
 }
 
 // SavedAt returns the Unix time of the latest save, or 0 if its file is not there.
-func (d *Dir) SavedAt() int64 { return timeOf(d.ownMark(d.redis.RDB)) }
-
-// checkNotLeft refuses a node whose data Redis has taken over and changed.
-func (d *Dir) checkNotLeft() error {
-	left, err := exists(filepath.Join(d.Path, leftFile))
-	if !left {
-		return err
-	}
-	listing, _ := os.ReadFile(filepath.Join(d.Path, leftFile)) // without it, all files are new
-	changed := d.redis.changedSince(string(listing))
-	return outdatedBy(slices.DeleteFunc(d.redis.loadable(), func(name string) bool { return d.isOwn(name) || !slices.Contains(changed, name) }), d.Path)
-}
-
-// resume is like checkNotLeft for `quord serve`, which does not know the names of Redis's files. If the node in dir may start, it forgets
-// that it has left.
-func resume(dir string) error {
-	left := filepath.Join(dir, leftFile)
-	listing, err := os.ReadFile(left)
-	if err != nil {
-		return nil //nolint:nilerr // the node reports a directory that cannot be read
-	}
-	if err := outdatedBy(redisDir{path: filepath.Join(dir, "..")}.changedSince(string(listing)), dir); err != nil {
-		return err
-	}
-	return os.Remove(left)
-}
-
-// outdatedBy returns the error for the node in dir if Redis has written some files since it has taken over.
-func outdatedBy(files []string, dir string) error {
-	if len(files) == 0 {
-		return nil
-	}
-	return fmt.Errorf("the node has saved its data for Redis, which has written %s since: move %s away to import the newer data, "+
-		"or move %s away to go on without it", strings.Join(files, ", "), dir, filepath.Join(dir, leftFile))
-}
+func (d *Dir) SavedAt() int64 { return timeOf(d.markIn(d.redis.RDB, savedFile)) }
 
 func (r redisDir) at(name string) string { return filepath.Join(r.path, name) }
 

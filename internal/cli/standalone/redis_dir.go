@@ -1,6 +1,7 @@
 package standalone
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -54,25 +55,29 @@ func (r redisDir) checkReadable() error {
 	return err
 }
 
-// checkChoice refuses a file that is probably not the one with the data: an empty one beside a full one, or an RDB file that is older
-// than a part of an append-only file. Redis saves the RDB file last when it stops.
+// checkChoice refuses a file that is not the one with the data: an empty one beside a full one, or an RDB file that is older than the base
+// of an append-only file.
 func (r redisDir) checkChoice(chosen string) error {
-	isEmpty := func(name string) bool { return !r.hasData(name) }
-	switch {
-	case isEmpty(chosen):
+	if !r.hasData(chosen) {
 		return r.leftOut(r.fullFiles(), chosen+", which has no keys")
-	case r.AppendOnly:
-		return nil
 	}
-	saved, err := os.Stat(filepath.Join(r.path, chosen))
-	if err != nil {
-		return err
-	}
-	newer := slices.DeleteFunc(r.dataFiles(), func(name string) bool {
-		info, err := os.Stat(filepath.Join(r.path, name))
-		return err != nil || !info.ModTime().After(saved.ModTime()) || !r.isOfAOF(name) || isEmpty(name)
+	saved, _ := origin(r.at(chosen))
+	newer := slices.DeleteFunc(r.unusedAOF(), func(name string) bool {
+		at, _ := origin(r.at(name))
+		return saved == 0 || at <= saved
 	})
 	return r.leftOut(newer, chosen+", which is older")
+}
+
+// unusedAOF returns the parts of append-only files that have data, unless the settings load such a file.
+func (r redisDir) unusedAOF() []string {
+	return slices.DeleteFunc(r.dataFiles(), func(name string) bool { return r.AppendOnly || !r.isOfAOF(name) || !r.hasData(name) })
+}
+
+// showsData is like hasData, but is also false for a file that is known to be none of Redis.
+func (r redisDir) showsData(name string) bool {
+	err := r.checkContent(r.at(name))
+	return (err == nil || errors.Is(err, fs.ErrPermission)) && r.hasData(name)
 }
 
 // hasData is false only for a file that is known to have no keys and no commands.
@@ -135,25 +140,8 @@ func (r redisDir) dataFiles() []string {
 	})
 }
 
-// listing returns a line for each data file, with its name, size and time.
-func (r redisDir) listing() string {
-	var lines strings.Builder
-	for _, name := range r.dataFiles() {
-		lines.WriteString(r.line(name))
-	}
-	return lines.String()
-}
-
-// line returns a file's line in a listing, or "" if the file is gone.
-func (r redisDir) line(name string) string {
-	info, err := os.Stat(filepath.Join(r.path, name))
-	if err != nil {
-		return ""
-	}
-	return fmt.Sprintf("%q %d %d\n", name, info.Size(), info.ModTime().UnixNano())
-}
-
-// changedSince returns the names of the data files that a listing lacks, or has with another size or time.
-func (r redisDir) changedSince(listing string) []string {
-	return slices.DeleteFunc(r.dataFiles(), func(name string) bool { return strings.Contains("\n"+listing, "\n"+r.line(name)) })
+// isListed reports whether a file is in the list that a release before 0.7.0 has made at its import. That only spares a warning.
+func (r redisDir) isListed(name, listing string) bool {
+	info, err := os.Stat(r.at(name))
+	return err == nil && strings.Contains("\n"+listing, fmt.Sprintf("\n%q %d %d\n", name, info.Size(), info.ModTime().UnixNano()))
 }

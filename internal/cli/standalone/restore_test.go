@@ -34,17 +34,20 @@ func (w *world) reopen() string {
 	return log
 }
 
-// Before release 0.7.0, nothing has recorded whether the dump of the latest save was put back.
-func TestTheSaveOfAnEarlierReleaseIsKeptOnce(t *testing.T) {
+// The file of a node without keys may be the last copy of its data. It is kept once, also if keys arrive before the next save.
+func TestANodeWithoutKeysKeepsItsSaveOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := savedWorld(t)
 		dump := w.read(w.RDB)
-		w.put(nodeDir+"/keys", "")
-		w.must(os.Remove(w.at(nodeDir + "/" + lineageFile)))
-		if log := w.reopen(); !strings.Contains(log, "the node has no keys") {
+		w.reopen()
+		w.write("FLUSHALL", nil)
+		w.kill()
+		if log := w.reopen(); strings.Count(log, "\n") != 1 || !strings.Contains(log, "WARN") || !strings.Contains(log, "to_load_it_instead") {
 			t.Errorf("the log is %q", log)
 		}
-		for range 2 {
+		w.write("write", []string{w.newKey()})
+		w.kill()
+		for w.reopen(); w.writes < 4; w.write("write", []string{w.newKey()}) {
 			w.stop()
 			if log := w.reopen(); log != "" {
 				t.Errorf("the log is %q", log)
@@ -107,39 +110,6 @@ func TestAnArchiveOverARunningNode(t *testing.T) {
 			w.reopen()
 		})
 	}
-}
-
-// The way back to Redis must not replace its data with the empty dump of a node.
-func TestAnEmptyNodeLeavesTheDataOfRedis(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := savedWorld(t)
-		leave := func(empty bool) error {
-			d, err := OpenDir(w.path, w.Files)
-			w.must(err)
-			defer d.Close()
-			return d.checkBeforeLeaving(func() bool { return empty })
-		}
-		dump := w.read(w.RDB)
-		w.reopen()
-		w.write("FLUSHALL", nil)
-		w.kill()
-		w.must(leave(true))
-
-		w.put(w.RDB, dump)
-		w.must(leave(false))
-		if err := leave(true); err == nil || !strings.Contains(err.Error(), "the node has no keys") {
-			t.Errorf("beside a dump that was put back: %v", err)
-		}
-
-		w.must(errors.Join(os.RemoveAll(w.at(nodeDir)), os.Remove(w.at(w.RDB))))
-		w.reopen()
-		w.kill()
-		w.must(leave(true))
-		w.put(w.RDB, rdbFile([]string{"key"}, "redis-ver", "7.0.15", "ctime", fmt.Sprint(time.Now().Unix())))
-		if err := leave(true); !errors.Is(err, ErrFilesHaveAll) {
-			t.Errorf("after a trial that began before the first save of Redis: %v", err)
-		}
-	})
 }
 
 // pack returns the files of the node.

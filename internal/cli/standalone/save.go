@@ -15,6 +15,7 @@ import (
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/rdbsave"
 	"github.com/quorddb/quord/internal/front/operator"
+	"github.com/quorddb/quord/internal/node/config"
 	"github.com/quorddb/quord/internal/redis/rdb"
 	"github.com/quorddb/quord/internal/storage/store"
 )
@@ -87,9 +88,7 @@ func sizeOfTree(dir string) (bytes uint64) {
 func (d *Dir) Leave(ctx context.Context, connect func() net.Conn, log *slog.Logger) error {
 	c := client.New(client.Login{Addr: "this node", Protocol: 2, Through: connect}, 0)
 	defer c.Close()
-	if err := d.checkBeforeLeaving(func() bool { return isEmpty(ctx, c) }); err != nil {
-		return err
-	}
+	d.takeNote(func() bool { return isEmpty(ctx, c) })
 	if _, err := d.Save(ctx, connect, operator.Job{}, log); err != nil {
 		return err
 	}
@@ -97,7 +96,23 @@ func (d *Dir) Leave(ctx context.Context, connect func() net.Conn, log *slog.Logg
 	if old, _ := exists(d.redis.at(d.redis.AOF + keptSuffix)); old { // it is only for a warning
 		log.Warn("go back to Redis 7 or later: Redis 6 ignores the new files, and would start without keys")
 	}
-	return d.record(leftFile, d.redis.listing())
+	return d.record(leftFile, d.redis.names())
+}
+
+// WarnOfSaves logs the space that the files of Redis take. It is for a disk that is almost full.
+func (d *Dir) WarnOfSaves(log *slog.Logger) {
+	r, names := d.redis, d.redis.loadable()
+	for _, pattern := range []string{"*" + keptSuffix + "*", "*/*" + keptSuffix + "*"} {
+		kept, _ := fs.Glob(os.DirFS(r.path), pattern) // the patterns are valid
+		names = append(names, kept...)
+	}
+	for i := range names {
+		names[i] = r.at(names[i])
+	}
+	if bytes := sized(names).size(); bytes > 0 {
+		log.Warn("the disk is almost full, and these files of Redis take a part of it. The node does not need them: move them to another disk, "+
+			"and set "+config.AutoSaveName+"=false to turn automatic saves off", "files", names, "bytes", bytes)
+	}
 }
 
 // syncEvery is the number of bytes after which a draft is synced. A single sync at its end would hold up the node's journal.

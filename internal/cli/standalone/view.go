@@ -2,15 +2,13 @@ package standalone
 
 import (
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/quorddb/quord/internal/cli/lineage"
 	"github.com/quorddb/quord/internal/cli/rdbsave"
@@ -23,16 +21,15 @@ import (
 // checksum, and an append-only file only grows. So a start need not read whole files.
 const sampleBytes = 16 << 10
 
-// look describes the files of Redis, without the data that Redis would load. A file that cannot be read has an unknown content.
+// look describes the files of Redis, without the data that Redis would load.
 func (d *Dir) look() lineage.View {
 	r := d.redis
 	listing, _ := os.ReadFile(filepath.Join(d.Path, importedFile)) // without it, no file is listed
-	changed := r.changedSince(string(listing))
 	v := lineage.View{Key: describe(node.KeyPath(d.Path)), Files: map[string]lineage.File{}}
 	for _, name := range r.dataFiles() {
 		if name != r.manifest() {
 			f := describe(r.at(name))
-			f.Saved, f.Listed = d.isOwn(name), !slices.Contains(changed, name)
+			f.Own, f.Listed = d.isOwn(name), r.isListed(name, string(listing))
 			v.Files[name] = f
 		}
 	}
@@ -42,6 +39,7 @@ func (d *Dir) look() lineage.View {
 // lookAtStart is like look, and adds the data that Redis would load. Without an append-only file, that is the RDB file.
 func (d *Dir) lookAtStart() lineage.View {
 	r, v := d.redis, d.look()
+	v.Left, _ = exists(filepath.Join(d.Path, leftFile)) // the node reports a directory that cannot be read
 	source := r.RDB
 	for _, name := range []string{r.AOF, r.manifest()} {
 		if found, _ := exists(r.at(name)); found && r.AppendOnly { // checkReadable reports an error
@@ -61,7 +59,7 @@ func (d *Dir) lookAtStart() lineage.View {
 		v.Loaded = append(v.Loaded, name)
 	}
 	size, imported := all.size(), d.lineage.Imported
-	v.Data = lineage.Data{Digest: all.digest(size), Size: size, AppendOnly: source != r.RDB, Empty: !r.hasData(source)}
+	v.Data = lineage.Data{Digest: all.digest(size), Size: size, AppendOnly: source != r.RDB, Empty: !r.showsData(source)}
 	v.Data.Time, v.Data.ByRedis = origin(all[0].path)
 	v.Data.ByRedis = v.Data.ByRedis || len(all) > 1 // only Redis writes increments
 	v.Continues = imported.Size > 0 && imported.Size < size && all.digest(imported.Size) == imported.Digest
@@ -99,11 +97,11 @@ func timeOf(mark string) int64 {
 
 // describe returns the zero value for a file that is missing.
 func describe(path string) lineage.File {
-	var s unix.Stat_t
-	if unix.Stat(path, &s) != nil {
+	info, err := os.Stat(path)
+	if err != nil {
 		return lineage.File{}
 	}
-	return lineage.File{Digest: parts{{path, s.Size}}.digest(s.Size), Inode: s.Ino, Modified: s.Mtim.Nano(), Changed: s.Ctim.Nano()}
+	return lineage.File{Digest: parts{{path, info.Size()}}.digest(info.Size())}
 }
 
 // parts are files that follow each other.
@@ -131,23 +129,29 @@ func (all parts) size() (n int64) {
 	return n
 }
 
-// digest identifies the first size bytes.
+// digest identifies the first size bytes. It has only the size if they cannot be read.
 func (all parts) digest(size int64) string {
 	sum := sha256.New()
-	all.copy(sum, 0, min(size, sampleBytes))
-	all.copy(sum, max(size-sampleBytes, 0), size)
+	if all.copy(sum, 0, min(size, sampleBytes)) != nil || all.copy(sum, max(size-sampleBytes, 0), size) != nil {
+		return fmt.Sprintf("%d-", size)
+	}
 	return fmt.Sprintf("%d-%.16x", size, sum.Sum(nil))
 }
 
-// copy writes a range of the bytes. It leaves out unreadable bytes, so the digest then matches no readable file.
-func (all parts) copy(w io.Writer, from, to int64) {
+// copy writes a range of the bytes.
+func (all parts) copy(w io.Writer, from, to int64) error {
 	for _, p := range all {
 		if start, end := max(from, 0), min(to, p.size); start < end {
-			if f, err := os.Open(p.path); err == nil {
-				_, _ = io.Copy(w, io.NewSectionReader(f, start, end-start))
-				f.Close()
+			f, err := os.Open(p.path)
+			if err != nil {
+				return err
+			}
+			_, err = io.Copy(w, io.NewSectionReader(f, start, end-start))
+			if err := errors.Join(err, f.Close()); err != nil {
+				return err
 			}
 		}
 		from, to = from-p.size, to-p.size
 	}
+	return nil
 }

@@ -16,11 +16,13 @@ type Dump struct {
 	srv *Server // see Attach
 
 	stopTurn chan struct{} // capacity 1: holds a value during Stop
-	stopped  bool          // guarded by stopTurn
+	// stopped is set after the last save, and waived if the user wanted none. Both are guarded by stopTurn.
+	stopped, waived bool
 
 	mu      sync.Mutex
 	last    lastSave      // guarded by mu
 	pending bool          // guarded by mu: a save is under way or has failed, so a backup must not change LASTSAVE
+	failure error         // guarded by mu: that of the latest save that was not interrupted
 	rewrite lastSave      // guarded by mu: the latest BGREWRITEAOF
 	ended   time.Time     // guarded by mu: the end of the latest attempt, or the start
 	took    time.Duration // guarded by mu: the work of the latest unasked save, without its wait behind a backup
@@ -40,6 +42,8 @@ type DumpConfig struct {
 	LacksFile func() bool
 	// Points are the save points. Without any, the node saves only when a client asks.
 	Points []SavePoint
+	// OnSignal returns the mode of a stop that no SHUTDOWN has begun.
+	OnSignal func() StopMode
 	// SavedAt is the Unix time of the present file, or 0.
 	SavedAt int64
 	// RanBefore is false for a new node. Otherwise the file may lack writes, and these count as one.
@@ -70,7 +74,7 @@ func (s *Server) dump() *Dump {
 // Attach names the server. It must be called before the first client is accepted.
 func (d *Dump) Attach(s *Server) { d.srv = s }
 
-// Save writes the file. It is the work of Config.Saver. An unasked save shows in LASTSAVE and INFO only if it succeeds.
+// Save writes the file. It is the work of Config.Saver. An unasked save that is interrupted does not show in INFO.
 func (d *Dump) Save(ctx context.Context, job operator.Job) error {
 	s := d.srv
 	began, shown := time.Now(), s.lastSave()
@@ -89,10 +93,14 @@ func (d *Dump) Save(ctx context.Context, job operator.Job) error {
 	if job.Unasked && !at.IsZero() {
 		d.took = d.ended.Sub(at)
 	}
+	if err == nil || ctx.Err() == nil {
+		d.failure = err
+	}
 	switch {
 	case err == nil:
 		d.last, d.pending, d.saved = lastSave{at: at.Unix(), seconds: int64(time.Since(began).Seconds()), status: "ok"}, false, writes
-	case !job.Unasked:
+	case !job.Unasked || ctx.Err() == nil:
+		d.last, d.pending = shown, true
 		d.last.status = "err"
 	}
 	if job.Rewrite {

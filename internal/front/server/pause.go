@@ -105,8 +105,12 @@ func (p *infoText) writePause() {
 // pauseCheck is how often a paused session checks whether its client is still there.
 const pauseCheck = time.Second
 
-// waitForPause waits until no pause holds the command. It returns false if the client or the server has gone.
+// waitForPause waits until no pause holds the command. It returns false if the client or the server has gone. The node's own
+// saves do not wait.
 func (c *session) waitForPause(spec *eval.Spec, args [][]byte) bool {
+	if c.addr == string(setupAddr) {
+		return true
+	}
 	c.blocked.Store(&blocked{}) // without a channel, because CLIENT UNBLOCK does not end a pause
 	c.srv.blocked.Add(1)
 	defer c.srv.blocked.Add(-1)

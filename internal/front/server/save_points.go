@@ -17,7 +17,7 @@ const (
 	restFactor = 19
 	// checkPointsEvery is the interval at which the save points are checked.
 	checkPointsEvery = 200 * time.Millisecond
-	// repeatSkipAfter is the time after which the log repeats the same reason for a skipped save.
+	// repeatSkipAfter is the time after which the log repeats the same reason for a failed save.
 	repeatSkipAfter = 10 * time.Minute
 )
 
@@ -62,7 +62,7 @@ func (d *Dump) FollowPoints(ctx context.Context) {
 		case errors.Is(err, context.Canceled):
 		case err.Error() != warned || time.Since(warnedAt) >= repeatSkipAfter:
 			warned, warnedAt = err.Error(), time.Now()
-			s.cfg.Log.Warn("a save point is skipped, so the files of Redis lack the latest writes", "reason", err)
+			s.cfg.Log.Warn("the save at a save point has failed, so the files of Redis lack the latest writes", "reason", err)
 		}
 	}
 }

@@ -26,13 +26,33 @@ const (
 )
 
 const (
-	// stopSaveWithin bounds the unasked save of a stop. Docker kills a container ten seconds after it has asked it to stop.
-	stopSaveWithin = 5 * time.Second
 	// endCutWithin bounds the wait for the end of a backup's cut.
 	endCutWithin = time.Second
 	// checkClientsEvery is the interval at which a stop looks for sessions that have not ended yet.
 	checkClientsEvery = 2 * time.Millisecond
 )
+
+// Finish makes the last save, unless a SHUTDOWN has. That has no limit of time. Finish returns an error if the latest save has failed,
+// unless the user has asked for a stop without one. d may be nil.
+func (d *Dump) Finish() error {
+	if d == nil || d.srv == nil {
+		return nil
+	}
+	_ = d.Stop(d.srv.stopping, d.cfg.OnSignal()) // failure has the error of a save
+	d.stopTurn <- struct{}{}
+	defer func() { <-d.stopTurn }()
+	if err := d.latestFailure(); err != nil && !d.waived {
+		return fmt.Errorf("%w\nthe node has all writes, but the files of Redis lack the latest ones. Before you go back to Redis, "+
+			"run this command once with QUORD_SAVE_AND_EXIT=true. QUORD_AUTO_SAVE=false turns automatic saves off", err)
+	}
+	return nil
+}
+
+func (d *Dump) latestFailure() error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.failure
+}
 
 // Stop ends the connections of all clients, and then makes the last save. So the files have every acknowledged write. Unless Stop
 // returns an error, the node must stop, and later calls save nothing. d may be nil.
@@ -49,8 +69,11 @@ func (d *Dump) Stop(ctx context.Context, mode StopMode) error {
 	if d.stopped && mode == StopSaving && !d.HasAllWrites() {
 		return errors.New("this node is stopping")
 	}
-	if d.stopped || mode == StopNotSaving || mode == StopPlain && len(d.cfg.Points) == 0 {
-		d.stopped = true
+	if d.stopped {
+		return nil
+	}
+	if mode == StopNotSaving || mode == StopPlain && len(d.cfg.Points) == 0 {
+		d.stopped, d.waived = true, mode == StopNotSaving
 		return nil
 	}
 	s := d.srv
@@ -59,21 +82,12 @@ func (d *Dump) Stop(ctx context.Context, mode StopMode) error {
 	s.cfg.Saver.CancelAll()
 	d.endCut()
 	if mode == StopSaving {
-		if err := d.saveNow(ctx, operator.ForSave); err != nil {
+		if err := d.saveNow(operator.ForSave); err != nil {
 			admit()
 			return err
 		}
-	} else if d.cfg.Unsaved() && !d.HasAllWrites() || d.cfg.LacksFile() {
-		limited, cancel := context.WithTimeout(ctx, stopSaveWithin)
-		defer cancel()
-		if err := d.saveNow(limited, operator.Unasked); err != nil {
-			var reason any = err
-			if limited.Err() != nil {
-				reason = "it takes more than " + stopSaveWithin.String()
-			}
-			s.cfg.Log.Warn("the save at the stop is skipped, so the files of Redis lack the latest writes. Before you go back to Redis, "+
-				"run this command once with QUORD_SAVE_AND_EXIT=true", "reason", reason)
-		}
+	} else if d.cfg.Unsaved() && !d.HasAllWrites() || d.cfg.LacksFile() || d.latestFailure() != nil {
+		_ = d.saveNow(operator.Unasked) // Finish returns the error
 	}
 	d.stopped = true
 	return nil
@@ -96,15 +110,18 @@ func (d *Dump) endCut() {
 	}
 }
 
-// saveNow waits for a save, which it interrupts when ctx ends.
-func (d *Dump) saveNow(ctx context.Context, why operator.Reason) error {
+// saveNow waits for a save, and keeps its error also if it was interrupted.
+func (d *Dump) saveNow(why operator.Reason) error {
 	s := d.srv
+	s.cfg.Log.Info("saving the files of Redis before the stop, however long that takes")
 	save, err := s.cfg.Saver.Begin(why, s.savedAt)
-	if err != nil {
-		return err
+	if err == nil {
+		err = save.Wait(s.stopping)
 	}
-	defer context.AfterFunc(ctx, s.cfg.Saver.CancelAll)()
-	return save.Wait(s.stopping)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.failure = err
+	return err
 }
 
 // DismissClients lets all clients finish their batches within CloseTimeout, and closes their connections. It spares clients that wait in
