@@ -46,6 +46,9 @@ func (f *file) addStream(v *value) error {
 					return
 				}
 			}
+			if len(p.Groups) > 0 { // they follow all entries
+				return
+			}
 		}
 	}, groups)
 	for at, written := v.first, 0; written < groups; {
@@ -122,6 +125,9 @@ func (f *file) addGroup(g group) error {
 				pending -= f.addOwners(g, batch)
 				batch, size = nil, 0
 			}
+		}
+		if len(piece.Pending) > 0 {
+			break
 		}
 	}
 	if pending != f.addOwners(g, batch) {
