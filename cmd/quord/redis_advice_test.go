@@ -2,6 +2,7 @@ package main
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -39,6 +40,7 @@ func TestTheAdviceLoadsTheFile(t *testing.T) {
 		"a directory":                     {"yes", parts, true, ""},
 		"a directory without appendonly":  {"no", parts, false, ""},
 		"the file of Redis 6":             {"yes", single, false, ""},
+		"a directory at the first start":  {"no", parts, false, "first"},
 		"the latest save":                 {"no", "", false, ""},
 		"the latest save with appendonly": {"yes", "", false, ""},
 	} {
@@ -49,11 +51,17 @@ func TestTheAdviceLoadsTheFile(t *testing.T) {
 			f.write("backup/"+dump, "REDIS0010\xfa\x05ctime\x011\x00\x01k\x04good\xff\x00\x00\x00\x00\x00\x00\x00\x00")
 			f.write("backup/"+parts+"/appendonly.aof.1.base.rdb", f.read("backup/"+dump))
 			f.write("backup/"+parts+"/appendonly.aof.manifest", "file appendonly.aof.1.base.rdb seq 1 type b\n")
-			n := f.start(line)
-			if c.putBack == "" {
+			var n *exec.Cmd
+			switch {
+			case c.more == "first":
+				f.copyTree("backup/"+parts, parts)
+				f.write(dump, strings.Replace(f.read("backup/"+dump), "good", "past", 1))
+			case c.putBack == "":
+				n = f.start(line)
 				f.want("OK", "SET k good; SAVE; SET k spoiled")
 				f.kill(n)
-			} else {
+			default:
+				n = f.start(line)
 				f.want("OK", "SET k spoiled")
 				if c.more == "rewrite" {
 					f.want("OK", "BGREWRITEAOF; SAVE")

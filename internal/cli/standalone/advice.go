@@ -8,22 +8,29 @@ import (
 	"strings"
 )
 
-// tellOfFiles logs a line for each file that a user may have expected the start to load.
-func (d *Dir) tellOfFiles(log *slog.Logger) {
+// warnOfUnloaded logs a message for each of some files, and returns the names that it has used. The parts of an append-only file count as one.
+func (d *Dir) warnOfUnloaded(names []string, message string, log *slog.Logger) (told []string) {
 	r, loadable := d.redis, d.redis.loadable()
-	var told []string
-	for _, name := range d.lineage.Foreign(d.atStart) {
+	for _, name := range names {
 		whole := r.wholeOf(name)
 		if slices.Contains(told, whole) {
 			continue
 		}
 		told = append(told, whole)
 		facts := []any{"file", r.at(whole)}
-		if slices.Contains(loadable, name) && r.showsData(name) {
+		if slices.Contains(loadable, name) {
 			facts = append(facts, "to_load_it_instead", d.stepsToLoad(whole, true))
 		}
-		log.Warn("a file of Redis has appeared or changed since the node took over, and is not loaded: `quord import FILE` adds its keys", facts...)
+		log.Warn(message, facts...)
 	}
+	return told
+}
+
+// tellOfFiles logs a line for each file that a user may have expected the start to load.
+func (d *Dir) tellOfFiles(log *slog.Logger) {
+	r := d.redis
+	told := d.warnOfUnloaded(d.lineage.Foreign(d.atStart),
+		"a file of Redis has appeared or changed since the node took over, and is not loaded: `quord import FILE` adds its keys", log)
 	if !d.hasLaterWrites() {
 		return
 	}

@@ -55,10 +55,7 @@ func (d *Dir) Prepare(ctx context.Context, s *redisconf.Settings, connect func()
 
 func (d *Dir) importData(ctx context.Context, login client.Login, log *slog.Logger) error {
 	log.Info("importing the data of Redis; clients are accepted afterwards", "file", d.source)
-	if files := d.redis.unusedAOF(); len(files) > 0 {
-		log.Warn("without appendonly, the import leaves out these files, as Redis does. They may have later writes",
-			"files", files, "to_load_them_instead", "stop the server, move "+d.Path+" away, and start once with --appendonly yes")
-	}
+	d.warnOfUnloaded(d.redis.unusedAOF(), "without appendonly, the import leaves out this file, as Redis does. It may have later writes", log)
 	began := time.Now()
 	shown := began
 	p := migrate.NewProgress(slog.NewLogLogger(log.Handler(), slog.LevelWarn).Writer(), func(line string) {

@@ -43,11 +43,15 @@ func DirForServe(cfg config.Serve, log *slog.Logger) (string, error) {
 
 // checkNewNode refuses a node that may create an empty cluster beside the data that Redis would load. It warns of all other files of Redis.
 func (r redisDir) checkNewNode(creates bool, log *slog.Logger) error {
+	var full []string
 	for _, name := range []string{r.manifest(), r.AOF, r.RDB} {
 		if creates && r.showsData(name) {
-			return fmt.Errorf("%s has data of Redis, and `quord serve` would create an empty cluster beside it: move it away, start again, "+
-				"and copy its keys with `quord import FILE`. `quord redis-server` loads it by itself", r.at(r.wholeOf(name)))
+			full = append(full, r.at(r.wholeOf(name)))
 		}
+	}
+	if len(full) > 0 {
+		return fmt.Errorf("`quord serve` would create an empty cluster beside the data of Redis: move %s away, start again, and copy the keys "+
+			"with `quord import FILE`. `quord redis-server` loads them by itself", strings.Join(full, " and "))
 	}
 	if files := r.dataFiles(); len(files) > 0 {
 		log.Warn("the directory has data of Redis, which `quord serve` does not load: `quord import FILE` does", "files", files)
