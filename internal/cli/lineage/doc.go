@@ -7,7 +7,7 @@
 // # Invariants
 //
 //   - A node that may have taken writes never loads a file by itself.
-//   - Only its content tells what a file is, whatever its inode, times and owner.
+//   - Only its content identifies a file. Its inode, times and owner do not count.
 //   - The node does not start beside other data that Redis would load, unless it has started beside that data before.
 //   - A save overwrites only the node's own files, and renames all others.
 //   - An automatic save replaces no file that another program has written since the start.

@@ -10,7 +10,7 @@ import (
 type Record struct {
 	// Whole is set if the record has existed since before the node's first start. Only then does the Mark prove anything.
 	Whole bool `json:"whole"`
-	// Strict is false until release 0.8.0 or a later one has started the node. Earlier ones have not recorded what they started beside.
+	// Strict is false until release 0.8.0 or a later one has started the node. Earlier releases have not recorded Accepted.
 	Strict bool `json:"strict"`
 	// Key is the node's key.
 	Key File `json:"key"`
