@@ -52,7 +52,7 @@ func (s shop) reload() {
 	s.await("window.isOld", "undefined")
 }
 
-// The console shows what is stored, where it is stored, and who causes the work.
+// A visitor reaches every byte, is never misled about a value or its database, and finds the client that causes the work.
 func TestConsoleShowsWhatIsStored(t *testing.T) {
 	ctx, c := newCluster(t, cluster.Config{Nodes: 2, Replicas: 1, Tablets: 4, Password: password})
 	s := shop{newBrowser(ctx, t), c.Nodes[0]}
@@ -158,6 +158,18 @@ func largeElements(s shop) {
 	s.sees("#value", `(?s)list, 100 elements.*000x.*all 100,000 bytes.*Page 1: 10 elements`)
 	s.press("#value [data-id=later]", "\r")
 	s.sees("#value", `(?s)010x.*Page 2: 10 elements`)
+
+	// The mean size is small, but the first two elements together exceed the limit of a reply.
+	s.send(0, slices.Concat([]any{"RPUSH", "skewed"}, slices.Repeat([]any{"small"}, 3000))...)
+	for range 2 {
+		s.send(0, "LPUSH", "skewed", strings.Repeat("x", 29_999_997)+"end")
+	}
+	s.send(0, "CONFIG", "SET", "command-memory-limit", "8mb")
+	s.choose("skewed")
+	s.sees("#value", `(?s)all 30,000,000 bytes.*Page 1: 1 element`)
+	s.press("#value .rest", "\r")
+	s.press("#value input", "29999995\r")
+	s.sees("#value .part code", "^xxend$")
 }
 
 // shownAs stores elements, and returns their texts on the page.

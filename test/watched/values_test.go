@@ -49,7 +49,7 @@ func TestConsoleShowsValuesAndPrefixes(t *testing.T) {
 	b := newBrowser(ctx, t)
 	b.do(chromedp.Navigate("http://" + c.Nodes[0].HTTPAddr + "/#data"))
 	b.sees("#page", "^Page 1")
-	const place = `document.querySelector("#usage").getBoundingClientRect().top + scrollY`
+	const place = `document.querySelector("#hot").getBoundingClientRect().top + scrollY` // the cards below it move whenever it is filled
 	before, err := chromedp.Run(b.ctx, chromedp.Evaluate[string]("String("+place+")"))
 	must(t, err)
 	look := func(name string) {

@@ -13,7 +13,7 @@ import (
 // leastGroups is the number of groups that a node reports at least. A group that is small on each node may be large in all.
 const leastGroups = 200
 
-// groupNames are what the connections of a group have in common.
+// groupNames identify a group of connections.
 type groupNames struct{ host, user, name, library string }
 
 func namesOf(c *admin.Connection) groupNames {

@@ -12,7 +12,7 @@ import (
 // At twice the bound they also lose their host and user.
 const maxClosedGroups = 1024
 
-// Counts are what a connection has cost.
+// Counts are the commands, bytes and work of a connection.
 type Counts struct {
 	Commands, Bytes int64
 	Work            time.Duration

@@ -114,7 +114,7 @@ func (c *session) countCost(k *call, bytes int) {
 	c.srv.hot.CountCost(&c.costs, int64(bytes), int64(k.work), uses...)
 }
 
-// counts returns what a session has cost since its beginning.
+// counts returns the totals of a session since its beginning.
 func (c *session) counts() report.Counts {
 	return report.Counts{Commands: c.commands.Load(), Bytes: c.in.Load() + c.out.Load(), Work: time.Duration(c.work.Load())}
 }
