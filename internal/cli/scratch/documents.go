@@ -12,7 +12,7 @@ import (
 
 // Documents returns those of some keys of database 0 that a search in an index would find.
 func (s *Server) Documents(index *schema.Index, keys []string) (documents []string, err error) {
-	reader := document.NewReader(index)
+	reader := document.NewReader(index, 0)
 	inspect := *request.NewCommand([]byte("DUMP"), nil).Spec
 	inspect.Eval = func(v eval.View, args [][]byte, out []byte) []byte {
 		at := shard.Place{Key: string(args[1]), Slot: slot.Of(args[1])}
