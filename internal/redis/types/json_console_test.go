@@ -29,7 +29,7 @@ func TestTheConsoleShowsADocumentAsATree(t *testing.T) {
 	path := ""
 	for _, want := range []string{
 		`1 of 1: {$ object 40029  $}`,
-		`2 of 2: {<b>"]\n array 40006  $["<b>\"]\n"]}`,
+		`2 of 2: {"<b>\"]\n" array 40006  $["<b>\"]\n"]}`,
 		`100 of 10000: {0 string 8 "\u202e<i>" }`,
 	} {
 		query := url.Values{"id": {base64.RawURLEncoding.EncodeToString([]byte("d"))}, "path": {path}}
