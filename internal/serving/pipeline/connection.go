@@ -69,7 +69,9 @@ type step struct {
 type bar struct {
 	slots slot.Range
 	reads bool
-	why   *request.Failure
+	// sparesWritable is set if the failed request was one for the coordinator without always-writable keys.
+	sparesWritable bool
+	why            *request.Failure
 }
 
 var (
@@ -97,7 +99,7 @@ func (c *Connection) NoteFailure(slots slot.Range, write bool, now time.Duration
 // concerns some keys within slots; these are empty for PUBLISH. A command outside of a plan has a timeout of its own, so it
 // is also refused when the pipeline has no time left.
 func (c *Connection) Refusal(slots slot.Range, write bool, now time.Duration) *request.Failure {
-	if f := c.barred(slots, write); f != nil {
+	if f := c.barred(slots, write, false); f != nil {
 		return f
 	}
 	if write && c.ordered && c.lost != nil {
@@ -109,9 +111,10 @@ func (c *Connection) Refusal(slots slot.Range, write bool, now time.Duration) *r
 	return nil
 }
 
-func (c *Connection) barred(slots slot.Range, write bool) *request.Failure {
+// barred returns the failure of commands within slots, or nil. writable tells that they have only always-writable keys.
+func (c *Connection) barred(slots slot.Range, write, writable bool) *request.Failure {
 	for _, b := range c.bars {
-		if (write || b.reads) && !slots.Empty() && b.slots.Overlaps(slots) {
+		if (write || b.reads) && !slots.Empty() && b.slots.Overlaps(slots) && (!writable || !b.sparesWritable) {
 			return b.why
 		}
 	}
@@ -139,6 +142,7 @@ func (c *Connection) failure(r *Run, now time.Duration) {
 	timedOut := q.Deadline > 0 && now >= q.Deadline
 	// A leader that has refused the writes may answer the reads that came before them.
 	b := bar{slots: slotsOf(q), reads: timedOut && (o != request.Busy || !r.encloses || !isRead(r.commands[0])), why: errEarlier}
+	b.sparesWritable = q.Coordinated && !r.usesWritable
 	if o == request.NoMajority {
 		b.why = errDown
 	}
@@ -159,7 +163,7 @@ func (c *Connection) lose(r *Run, why *request.Failure) {
 		return
 	}
 	c.lost = why
-	if all := (bar{slots: slot.All, why: why}); r.anywhere && !slices.Contains(c.bars, all) {
+	if all := (bar{slots: slot.All, why: why, sparesWritable: r.request.Coordinated && !r.usesWritable}); r.anywhere && !slices.Contains(c.bars, all) {
 		c.bars = append(c.bars, all)
 	}
 }
@@ -200,7 +204,8 @@ func (p *Plan) admit(r *Run) {
 		return
 	}
 	write := q.Write && (!q.Coordinated || r.changes())
-	f := p.conn.barred(slotsOf(q), write)
+	writable := !slices.ContainsFunc(r.commands, func(cmd request.Command) bool { return !AlwaysWritable(p.slots, &cmd) })
+	f := p.conn.barred(slotsOf(q), write, writable)
 	if f == nil && write && r.follows {
 		f = p.conn.lost
 	}
@@ -241,7 +246,7 @@ func (p *Plan) willWrite() bool {
 		if p.ordering && p.conn.lost != nil && (p.isStrict(&cmd) || cmd.Spec.Flags&eval.PlainStore == 0) {
 			continue
 		}
-		if tablet, _ := TabletOf(p.slots, cmd); p.conn.barred(p.slots.Range(tablet), true) == nil {
+		if tablet, _ := TabletOf(p.slots, cmd); p.conn.barred(p.slots.Range(tablet), true, AlwaysWritable(p.slots, &cmd)) == nil {
 			return true
 		}
 	}

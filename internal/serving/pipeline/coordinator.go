@@ -52,6 +52,8 @@ const (
 	maxWaits = 2
 	// maxGap is the largest number of commands that go to the coordinator because they stand between two others.
 	maxGap = 64
+	// argumentBytes is what the coordinator counts for an argument besides its text. It divides only requests of a bounded size.
+	argumentBytes = 24
 )
 
 // AimAtCoordinator addresses a request to the coordinator.
@@ -82,6 +84,7 @@ func (p *Plan) placeAtCoordinator(k *call, cmd *request.Command, size int, o Opt
 
 // join appends a command to the coordinator's request with the command before it, or starts a request.
 func (p *Plan) join(cmd *request.Command, size int, o Options) place {
+	size += argumentBytes * len(cmd.Args)
 	if p.joint == nil || !p.joint.takes(true, size, o) {
 		r := p.begin(0, true, max(p.floor, p.order.end()), o)
 		AimAtCoordinator(&r.request, p.slots)
@@ -89,6 +92,9 @@ func (p *Plan) join(cmd *request.Command, size int, o Options) place {
 		p.joint, p.floor, p.order.spec = r, r.wave+1, nil
 	}
 	p.joint.scripted = p.joint.scripted || cmd.UsesOtherKeys()
+	if mayUseWritable(p.slots, cmd) {
+		p.joint.usesWritable, p.writableFloor = true, p.floor
+	}
 	return p.fence(p.joint.add(cmd, size))
 }
 
@@ -113,7 +119,7 @@ func (p *Plan) gather() (found bool) {
 			continue
 		}
 		first, last, waits, needed := i, i, 0, false
-		for ; i < len(p.calls) && i <= last+maxGap+1; i++ {
+		for ; i < len(p.calls) && i <= last+maxGap+1 && (i == first || !p.parts(&p.calls[first], &p.calls[i])); i++ {
 			if k := &p.calls[i]; k.costly() {
 				last, waits, needed = i, waits+1, needed || k.coordinated
 			}
@@ -124,6 +130,18 @@ func (p *Plan) gather() (found bool) {
 		}
 	}
 	return found
+}
+
+// parts reports whether a later command would end the coordinator's request with the first one. Many short requests cost more than waves.
+func (p *Plan) parts(first, later *call) bool {
+	if first.divided != nil || later.divided != nil || !later.open() {
+		return false
+	}
+	cmd := later.command()
+	if AlwaysWritable(p.slots, &cmd) {
+		return cmd.Spec.IsWrite() && cmd.Spec.Flags&eval.PlainStore == 0
+	}
+	return p.staysAtTablet(cmd) || cmd.Spec.IsWrite() && later.run.request.Copies != first.run.request.Copies
 }
 
 // costly reports whether a command is still to be executed, and needs the coordinator or a wave of its own.
@@ -140,6 +158,12 @@ func (p *Plan) staysAtTablet(cmd request.Command) bool {
 func AlwaysWritable(slots *slot.Map, cmd *request.Command) bool {
 	l := slots.Layout()
 	return len(l.AllWritable()) > 0 && !cmd.UsesOtherKeys() && cmd.EachKey(l.TakesHints)
+}
+
+// mayUseWritable reports whether a command may use an always-writable key.
+func mayUseWritable(slots *slot.Map, cmd *request.Command) bool {
+	l := slots.Layout()
+	return len(l.AllWritable()) > 0 && (cmd.UsesOtherKeys() || !cmd.EachKey(func(db uint8, key []byte) bool { return !l.Stamps(db, key) }))
 }
 
 // coordinate marks the commands from first to last for the coordinator, and reports whether that is new for any of them. It adds

@@ -58,8 +58,8 @@ func TestRequestsWithACoordinator(t *testing.T) {
 			"0: quord.append | C: del del del | 0: quord.history | 0: quord.append | C: del",
 			Rules{},
 		},
-		{"parts of a backup", "DEL @1; DEL @2; QUORD.STORE @0 1 p; DEL @3", "C: del del | 0: quord.store | C: del", Rules{}},
-		{"accesses", "SET @0 1; SET @1 1; OBJECT IDLETIME @2; SET @3 1; SET @0 1", "C: set set | 2: idletime | C: set set", Rules{Ordered: true}},
+		{"parts of a backup", "DEL @1; DEL @2; QUORD.STORE @0 1 p; DEL @3", "1: del | 2: del | 0: quord.store | 3: del", Rules{}},
+		{"accesses", "SET @0 1; SET @1 1; OBJECT IDLETIME @2; SET @3 1; SET @0 1", "0: set, 2: idletime | 1: set | 3: set | 0: set", Rules{Ordered: true}},
 		{"ordered reads", "GET @0; GET @1", "0: get, 1: get", Rules{Ordered: true}},
 		{"a script is awaited", "SET @0 1; FCALL f 1 @1; SET @1 1; GET @2", "0: set | 1: fcall set | 2: get", Rules{}},
 		{
@@ -158,6 +158,9 @@ func TestSeveralTabletsActAsOne(t *testing.T) {
 		c.rules.Unordered = !c.rules.Ordered && seed%4 == 1
 		c.rules.Enclose, c.rules.Shares = seed%5 > 1, seed%7 > 3
 		c.rules.Edges = seed%5 > 2
+		if seed%3 == 1 {
+			c.makeWritable("k1")
+		}
 		splits := c.splitAndLoseScripts(r)
 		key := func() string { return fmt.Sprint("k", r.IntN(12)) }
 		for range 4 {
@@ -184,7 +187,7 @@ func TestSeveralTabletsActAsOne(t *testing.T) {
 				var number int
 				fmt.Sscan(string(cmd.Args[2]), &number)
 				done[number] = true
-				if cmd.Spec.Name == "set" && !c.rules.Ordered || c.rules.Unordered {
+				if cmd.Spec.Name == "set" && (!c.rules.Ordered || AlwaysWritable(c.slots, &cmd)) || c.rules.Unordered {
 					return
 				}
 				earlier := lines[:number]
@@ -225,7 +228,11 @@ func TestQuestions(t *testing.T) {
 	}
 }
 
-// A bulk load takes few commits, and an always-writable keyspace no wave for each write.
+func (c *cluster) makeWritable(prefix string) {
+	c.slots = c.slots.WithLayout(&slot.Layout{Writable: []slot.Writable{{Keyspace: slot.Keyspace{Prefix: prefix}, Phase: slot.Open}}})
+}
+
+// A bulk load takes few commits, each of which the coordinator can divide.
 func TestOrderedBulkLoads(t *testing.T) {
 	c, run := coordinated(4)
 	c.rules.Ordered = true
@@ -233,7 +240,28 @@ func TestOrderedBulkLoads(t *testing.T) {
 	if all := "C:" + strings.Repeat(" set", maxJointCommands); !slices.Equal(c.sent, []string{all, all}) {
 		t.Errorf("%d writes take %d waves", 2*maxJointCommands, len(c.sent))
 	}
-	c.slots = c.slots.WithLayout(&slot.Layout{Writable: []slot.Writable{{Keyspace: slot.Keyspace{Prefix: "cart:"}, Phase: slot.Open}}})
+	c.before = func(q *request.Request) *request.Failure {
+		if _, size := request.Clone(q.Commands); size > maxRunBytes {
+			t.Errorf("a request takes %d bytes at the coordinator", size)
+		}
+		return nil
+	}
+	run(strings.Repeat("MSET"+strings.Repeat(" @0 1 @1 1", 10)+";", 3000))
+}
+
+// Always-writable keys neither take a wave for each write, nor fail with the coordinator.
+func TestOrderBesideAlwaysWritableKeys(t *testing.T) {
+	c, run := coordinated(4)
+	c.rules.Ordered = true
+	c.makeWritable("cart:")
 	run("SET cart:{@0} 1; SET cart:{@1} 1; SET cart:{@2} 1; SET cart:{@0} 2; SET @3 1")
-	want(t, "always writable", c.sent, "0: set set, 1: set, 2: set", "3: set")
+	want(t, "only such keys", c.sent, "0: set set, 1: set, 2: set", "3: set")
+	run(strings.Repeat("SET @1 1; INCR cart:{@2}; SET @3 1;", 100))
+	if len(c.sent) > 3 {
+		t.Errorf("a pipeline that alternates takes %d waves", len(c.sent))
+	}
+	const four = "SET @0 1; SET @1 1; SET @2 1; SET @3 1; "
+	want(t, "behind a command on its key", run(four + "MSET cart:{@2} 7 @1 1; INCR cart:{@2}")[5:], ":8")
+	c.down(request.NoMajority, 0)
+	want(t, "without a coordinator", words(run(four + "INCR cart:{@2}; GET cart:{@2}; INCR cart:{@2}"))[3:], "-UNCERTAIN", ":9", "$1", ":10")
 }

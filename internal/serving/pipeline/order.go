@@ -13,6 +13,7 @@ import (
 //   - Consecutive commands with the same name do not wait for each other, except scripts, EXEC, DEL and UNLINK.
 //
 // The exceptions always hold for always-writable keys. The coordinator cannot take them, so each would need a wave of its own.
+// Their reads and plain stores also pass a request to the coordinator that has no such key, and do not fail with it.
 //
 // A script may turn out to need any key. So it waits for all earlier commands, and all later ones wait for it. independent.go has
 // the exception.
@@ -130,12 +131,18 @@ func (p *Plan) placeInOrder(k *call, tablet uint32, cmd *request.Command, size i
 	if !p.ordering {
 		return p.place(tablet, p.floor, cmd, size, o)
 	}
-	first := p.order.first(tablet)
+	first, floor := p.order.first(tablet), p.floor
+	apart := p.order.rank <= storing && k.divided == nil && AlwaysWritable(p.slots, cmd)
+	if apart {
+		floor = p.writableFloor
+	}
 	if first > p.floor && first == p.order.all.own && cmd.Spec.IsWrite() {
 		k.waited, p.scattered = true, true
 	}
-	at := p.place(tablet, max(p.floor, first), cmd, size, o)
+	at := p.place(tablet, max(floor, first), cmd, size, o)
 	p.order.note(at.run)
-	p.joint = nil
+	if !apart || p.joint != nil && at.run.wave >= p.joint.wave {
+		p.joint = nil
+	}
 	return at
 }

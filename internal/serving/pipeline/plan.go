@@ -79,6 +79,8 @@ type Plan struct {
 	depth int // waves[:depth] are in use, the rest is spare
 	wave  int // the waves before this one are finished
 	floor int // the first wave that takes further commands
+	// writableFloor is the same for the reads and plain stores of always-writable keys.
+	writableFloor int
 	// last holds the latest run of each tablet. If there are more than scanTablets, lastOf maps the position of a tablet
 	// in slots to its index in last, plus 1.
 	last   []*Run
@@ -289,7 +291,7 @@ func (p *Plan) fence(at place) place {
 func (p *Plan) placeAlone(k *call, cmd *request.Command, o Options) {
 	r := p.begin(TabletWithoutKeys(p.slots, *cmd), cmd.Spec.IsWrite(), p.depth, Options{Copies: o.Copies})
 	k.place, r.alone = p.fence(r.add(cmd, 0)), true
-	p.floor = p.depth
+	p.floor, p.writableFloor, r.usesWritable = p.depth, p.depth, true
 	if p.ordering {
 		k.waited = r.wave > 0 && r.request.Write
 		r.follows, r.anywhere = true, true
@@ -473,7 +475,7 @@ func (p *Plan) clearWaves() {
 	for w := range p.depth {
 		p.waves[w] = p.waves[w][:0]
 	}
-	p.last, p.depth, p.wave, p.floor = p.last[:0], 0, 0, 0
+	p.last, p.depth, p.wave, p.floor, p.writableFloor = p.last[:0], 0, 0, 0, 0
 	p.enclosing, p.trailing, p.spread = p.enclosing[:0], p.trailing[:0], nil
 	p.order, p.joint, p.scattered, p.looked = order{}, nil, false, false
 }

@@ -32,8 +32,10 @@ type Run struct {
 	follows  bool // a command waits for the earlier ones on all tablets
 	anywhere bool // a command may use any key, so the later ones on all tablets wait for it
 	scripted bool // the run is for the coordinator, and has a script or a transaction with one
-	looks    bool // the commands are second looks
-	limit    int  // if not 0, the next request ends before this command
+	// usesWritable is set if a run for the coordinator may use an always-writable key.
+	usesWritable bool
+	looks        bool // the commands are second looks
+	limit        int  // if not 0, the next request ends before this command
 
 	encloses   bool   // there are reads among the writes
 	behind     *Run   // the writes before a run of reads, if it may join them
@@ -227,7 +229,7 @@ func (r *Run) clear() {
 	r.commands, r.request.Commands, r.answers, r.values, r.supply = r.commands[:0], nil, nil, nil, nil
 	r.bytes, r.alone, r.sought, r.cuts = 0, false, false, nil
 	r.follows, r.anywhere, r.looks, r.limit, r.request.Yields = false, false, false, 0, false
-	r.request.Spread, r.request.GiveUp, r.scripted = false, 0, false
+	r.request.Spread, r.request.GiveUp, r.scripted, r.usesWritable = false, 0, false, false
 	r.encloses, r.behind, r.enclosable = false, nil, r.enclosable[:0]
 	r.whole, r.earliest = 0, 0
 	for i := range r.own {
