@@ -61,6 +61,13 @@ func TestAnUnfinishedFirstImportContinues(t *testing.T) {
 		expect(ctx, t, to.Node, 1, "needs --replace", verb...)
 	}
 
+	// Another import has done the work, so programs may have begun to write.
+	to.do(ctx, t, "FLUSHALL", "CONFIG SET maxmemory 1mb")
+	expect(ctx, t, to.Node, 1, "OOM", verbs[0]...)
+	to.do(ctx, t, "CONFIG SET maxmemory 0")
+	expect(ctx, t, to.Node, 0, "imported", "import", file, "--replace")
+	expect(ctx, t, to.Node, 1, "needs --replace", verbs[0]...)
+
 	// An import that has stored nothing has not begun. One that has left out a key has ended.
 	to.do(ctx, t, "FLUSHALL")
 	must(t, os.WriteFile(file, []byte("damaged\n"), 0o600))

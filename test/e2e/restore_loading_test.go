@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"context"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -102,6 +103,7 @@ func TestWhichRestoresMakeProgramsWait(t *testing.T) {
 		expect(ctx, t, s.Node, 1, "answer LOADING", failing...)
 		wantLoading(t, "SET", s.db.Set(ctx, "a", "new", 0).Err())
 	}
+	expect(ctx, t, s.Node, 1, "LOADING", "import", os.DevNull, "--replace")
 	expect(ctx, t, s.Node, 0, "is given up", "restore", "--abandon")
 	s.do(ctx, t, "SET a new")
 	expect(ctx, t, s.Node, 1, "not empty", "restore", s.dest)

@@ -130,6 +130,18 @@ func isForbidden(err error) bool {
 
 func (c *Copied) expire() []any { return []any{"PEXPIRE", c.Name, keepCopied} }
 
+// Clear removes all names. It is for a small set without a Spare, and writes nothing if that is empty.
+func (c *Copied) Clear(ctx context.Context) error {
+	replies, err := c.Read(ctx, [][]any{{"SMEMBERS", c.Name}})
+	if err != nil {
+		return err
+	}
+	if members, _ := replies[0].([]any); len(members) > 0 {
+		return c.write(ctx, append([]any{"SREM", c.Name}, members...))
+	}
+	return nil
+}
+
 // Release lets the set expire, at the end of a copy.
 func (c *Copied) Release(ctx context.Context) error {
 	return c.write(ctx, c.expire())

@@ -3,10 +3,12 @@ package migrate
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
 
+	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/keycopy"
 	"github.com/quorddb/quord/internal/redis/record"
@@ -28,6 +30,8 @@ type Origin struct {
 	Name string
 	// Database is the only one that is copied, or AllDatabases.
 	Database int
+	// Unnamed is set for a pipe, whose Name does not tell its content. It continues no earlier import.
+	Unnamed bool
 }
 
 // claim is the mark of an import.
@@ -44,6 +48,9 @@ func (t *Target) Claim(ctx context.Context, from Origin, replace bool) error {
 		if err := t.Mark(ctx); err != nil { // the refusal of a standby comes first
 			return err
 		}
+		if err := t.checkNoRestore(ctx); err != nil {
+			return err
+		}
 	}
 	n, err := countDatabases(ctx, t.Deployment)
 	if err != nil {
@@ -54,16 +61,30 @@ func (t *Target) Claim(ctx context.Context, from Origin, replace bool) error {
 	switch {
 	case err != nil && !isDenied(err):
 		return err
-	case len(marks) > 0:
+	case replace || len(marks) > 0 && !from.Unnamed:
 		t.claim = c
-		return nil
-	case replace:
 		return nil
 	}
 	if err := t.checkEmpty(ctx, t.place(from.Database), n); err != nil {
 		return err
 	}
 	t.claim, c.due = c, true
+	return nil
+}
+
+// checkNoRestore returns an error while a restore of all keys is unfinished. The nodes let imports pass, and the restore would overwrite their keys.
+func (t *Target) checkNoRestore(ctx context.Context) error {
+	replies, err := t.Ask(ctx, 0, [][]any{{"QUORD.STATUS"}})
+	if isDenied(err) { // as at a Redis
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	var status struct{ Backups admin.Backups }
+	if text, ok := replies[0].(string); ok && json.Unmarshal([]byte(text), &status) == nil && status.Backups.Restore.IsLoading() {
+		return errors.New(admin.ErrLoading)
+	}
 	return nil
 }
 
@@ -118,13 +139,19 @@ func (t *Target) beginFirstCopy(ctx context.Context) error {
 	return err
 }
 
-// endFirstCopy follows the copy of all keys, also if the target has refused some. Programs may use the target from then on.
-func (t *Target) endFirstCopy(ctx context.Context) (err error) {
-	if c := t.claim; c != nil && !c.due {
-		err = c.set.Remove(ctx, keycopy.Marks, c.mark)
+// endFirstCopy follows the copy of all keys, also if the target has refused some. Programs may use the target from then on, so
+// no other import that was interrupted may continue either.
+func (t *Target) endFirstCopy(ctx context.Context) error {
+	if t.claim == nil {
+		return nil
 	}
-	if err == nil {
-		t.claim = nil
+	err := t.claim.set.Clear(ctx)
+	if isDenied(err) { // the user may lack only the right to SMEMBERS
+		err = t.claim.set.Remove(ctx, keycopy.Marks, t.claim.mark)
 	}
-	return err
+	if err != nil && !isDenied(err) {
+		return err
+	}
+	t.claim = nil
+	return nil
 }

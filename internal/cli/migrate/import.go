@@ -41,7 +41,9 @@ func (f File) Origin() Origin {
 	if err != nil || f.Path == "-" {
 		path = f.Path
 	}
-	return Origin{path, AllDatabases}
+	info, err := os.Stat(f.Path)
+	piped := f.Path == "-" || err == nil && !info.IsDir() && !info.Mode().IsRegular()
+	return Origin{Name: path, Database: AllDatabases, Unnamed: piped && f.Skip == 0}
 }
 
 func importFile(ctx context.Context, from File, to *Target, p *Progress) error {

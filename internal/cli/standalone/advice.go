@@ -30,7 +30,7 @@ func (d *Dir) warnOfUnloaded(names []string, message string, log *slog.Logger) (
 func (d *Dir) tellOfFiles(log *slog.Logger) {
 	r := d.redis
 	told := d.warnOfUnloaded(d.lineage.Foreign(d.atStart),
-		"a file of Redis has appeared or changed since the node took over, and is not loaded: `quord import FILE` adds its keys", log)
+		"a file of Redis has appeared or changed since the node took over, and is not loaded: `quord import --replace FILE` adds its keys", log)
 	if !d.hasLaterWrites() {
 		return
 	}

@@ -54,7 +54,7 @@ func (r redisDir) checkNewNode(creates bool, log *slog.Logger) error {
 			"with `quord import FILE`. `quord redis-server` loads them by itself", strings.Join(full, " and "))
 	}
 	if files := r.dataFiles(); len(files) > 0 {
-		log.Warn("the directory has data of Redis, which `quord serve` does not load: `quord import FILE` does", "files", files)
+		log.Warn("the directory has data of Redis, which `quord serve` does not load: `quord import --replace FILE` does", "files", files)
 	}
 	return nil
 }
@@ -88,7 +88,7 @@ func (d *Dir) reviewForServe(log *slog.Logger) error {
 		return fmt.Errorf("the node has saved its data for Redis, which has written %s since: move %s away to import the newer data "+
 			"with `quord redis-server`, or move %s away to go on without it", strings.Join(v.Loaded, ", "), d.Path, left)
 	default:
-		log.Warn("these files have other data than the node's latest save or import, and are not loaded: `quord import FILE` adds their keys",
+		log.Warn("these files have other data than the node's latest save or import, and are not loaded: `quord import --replace FILE` adds their keys",
 			"files", v.Loaded)
 	}
 	if v.Left {
