@@ -3,7 +3,6 @@ package migrate
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -72,20 +71,22 @@ func (t *Target) Claim(ctx context.Context, from Origin, replace bool) error {
 	return nil
 }
 
-// checkNoRestore returns an error while a restore of all keys is unfinished. The nodes let imports pass, and the restore would overwrite their keys.
+// checkNoRestore returns an error while a restore of all keys is unfinished, which would overwrite the imported ones. The nodes let the
+// connections of an import pass, so it asks as a program would.
 func (t *Target) checkNoRestore(ctx context.Context) error {
-	replies, err := t.Ask(ctx, 0, [][]any{{"QUORD.STATUS"}})
-	if isDenied(err) { // as at a Redis
-		return nil
-	}
+	masters, err := t.Masters(ctx)
 	if err != nil {
 		return err
 	}
-	var status struct{ Backups admin.Backups }
-	if text, ok := replies[0].(string); ok && json.Unmarshal([]byte(text), &status) == nil && status.Backups.Restore.IsLoading() {
+	login := masters[0].Login
+	login.Greetings = nil
+	c := client.New(login, client.ReplyTimeout)
+	defer c.Close()
+	replies, err := c.Exchange(ctx, [][]any{{"TYPE", unfinishedSet}})
+	if err == nil && replies[0] == client.ReplyError(admin.ErrLoading) {
 		return errors.New(admin.ErrLoading)
 	}
-	return nil
+	return err
 }
 
 // isDenied reports whether the user lacks a right, or the server a command or a database.

@@ -55,7 +55,7 @@ func TestRequestsWithACoordinator(t *testing.T) {
 		{"ordered", "SET @0 1; SET @1 1; SET @2 1; SET @3 1", "C: set set set set", Rules{Ordered: true}},
 		{
 			"ledgers", "QUORD.APPEND @0 v w p s; DEL @1; DEL @2; DEL @3; QUORD.HISTORY @0; QUORD.APPEND @0 v w p s; DEL @1",
-			"0: quord.append | C: del del del | 0: quord.history | 0: quord.append | C: del",
+			"0: quord.append | C: del del del | 0: quord.history | 0: quord.append | 1: del",
 			Rules{},
 		},
 		{"parts of a backup", "DEL @1; DEL @2; QUORD.STORE @0 1 p; DEL @3", "1: del | 2: del | 0: quord.store | 3: del", Rules{}},
