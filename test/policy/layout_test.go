@@ -40,11 +40,14 @@ var shellLayers = []string{"front", "node", "cli"}
 
 // exceptions lists the packages of another kind than their layer.
 var exceptions = map[string]kind{
-	"internal/base/loop":             shell,
-	"internal/storage/store":         shell,
-	"internal/storage/store/journal": shell,
-	"internal/storage/store/leaves":  shell,
-	"internal/cluster/peer":          shell,
+	"internal/base/loop":                shell,
+	"internal/storage/store":            shell,
+	"internal/storage/store/journal":    shell,
+	"internal/storage/store/leaves":     shell,
+	"internal/storage/store/memkey":     shell,
+	"internal/storage/store/overlay":    shell,
+	"internal/storage/store/valuecache": shell,
+	"internal/cluster/peer":             shell,
 
 	"internal/front/latency":  pure,
 	"internal/front/topology": pure,

@@ -52,19 +52,9 @@ func (s *Store) Apply(w *kv.Write, sync bool) (kv.Pending, error) {
 
 // absorb makes w visible. Its log operations have been staged, and number is its number in the journal.
 func (s *Store) absorb(w *kv.Write, number uint64) {
-	s.absorbState(s.firstBytes.absorb(w.State), number)
+	s.above.Apply(s.firstBytes.absorb(w.State), number)
 	s.publish(w.Log)
 	s.version.Store(number)
-}
-
-// absorbInMemtable applies the changes of state that the residents do not take.
-func (s *Store) absorbInMemtable(ops []kv.Op, number uint64) {
-	ops = s.absorbRun(ops, number)
-	tables := *s.memtables.Load()
-	if len(tables) < maxMemtables && tables[0].crowded(ops) {
-		tables = s.rotate()
-	}
-	tables[0].apply(ops, number, s.pins.newest.Load())
 }
 
 // check returns an error if w cannot be stored.

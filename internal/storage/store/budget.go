@@ -13,18 +13,18 @@ func (s *Store) cacheRoom() int64 { return s.cfg.ValueCacheBytes - s.keys.bytes.
 // balance makes the residents and the cache of values fit into their memory. inherited is the size of the pairs that the cache has just lost
 // because they became resident. It returns the memory that the residents may have. The caller holds checkpointer.running.
 func (s *Store) balance(inherited int64) (room int64) {
-	r, all := s.residents.Table, s.cacheRoom()
+	r, all := s.residents, s.cacheRoom()
 	if r.Bytes() == 0 {
-		s.valueCache.setLimit(all)
+		s.valueCache.SetLimit(all)
 		return all
 	}
-	cache, pushedOut := s.valueCache.metrics(), s.valueCache.takePushedOut()
+	cache, pushedOut := s.valueCache.Metrics(), s.valueCache.TakePushedOut()
 	// The hand of the residents goes as far round as that of the cache has gone. A small cache would take it round too often.
 	const mostOfARound = 0.25
 	r.Sweep(0, int64(float64(r.Bytes())*min(float64(pushedOut)/float64(max(cache.LimitBytes, 1)), mostOfARound)))
 	room = all - max(cache.Bytes-inherited, all/leastCacheShare)
 	r.Sweep(room, 2*r.Bytes()) // the first round may only take the second chances
-	s.valueCache.setLimit(max(all-r.Bytes(), all/leastCacheShare))
+	s.valueCache.SetLimit(max(all-r.Bytes(), all/leastCacheShare))
 	return room
 }
 
@@ -34,34 +34,4 @@ func (s *Store) balanceAside() {
 		defer s.checkpointer.running.Unlock()
 		s.balance(0)
 	}
-}
-
-// takePushedOut returns the size of the pairs for which others were evicted since the last call.
-func (c *valueCache) takePushedOut() (bytes int64) {
-	for i := 0; c != nil && i < len(c.shards); i++ {
-		s := &c.shards[i]
-		s.mu.Lock()
-		bytes, s.pushedOut = bytes+s.pushedOut, 0
-		s.mu.Unlock()
-	}
-	return bytes
-}
-
-// setLimit changes the size of the cache.
-func (c *valueCache) setLimit(bytes int64) {
-	for i := 0; c != nil && i < len(c.shards); i++ {
-		for s := &c.shards[i]; !s.approach(bytes / int64(len(c.shards))); {
-		}
-	}
-}
-
-// approach moves the limit of a shard towards another one, in a step for which its readers can wait. It reports whether it has arrived.
-func (s *shard) approach(limit int64) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	pushedOut := s.pushedOut
-	s.limit = max(limit, min(s.limit, s.size())-2*maxChunkBytes)
-	s.shrink(nil)
-	s.pushedOut = pushedOut
-	return s.limit == limit
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/quorddb/quord/internal/storage/kv"
+	"github.com/quorddb/quord/internal/storage/store/memkey"
 )
 
 // A Bulk writes its pairs straight into tables, past the journal, the memtables and the compactions. Each table also deletes the part of
@@ -124,14 +125,12 @@ func (b *bulk) add(key, value []byte) error {
 	if err != nil {
 		return err
 	}
-	hash := hashOf(key)
+	hash := memkey.Hash(key)
 	if b.filter != nil && !b.filter.add(hash) {
 		s.keys.filter.CompareAndSwap(b.filter, nil)
 		b.filter = nil
 	}
-	if c := s.valueCache; c != nil && len(value) > c.maxValue {
-		c.noteLong(hash)
-	}
+	s.valueCache.NoteLength(hash, len(value))
 	s.firstBytes.add(key)
 	b.bytes += size + kv.OpCost
 	b.key = append(append(b.key[:0], statePrefix), key...)

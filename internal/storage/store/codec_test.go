@@ -170,3 +170,11 @@ func FuzzDecodeWrite(f *testing.F) {
 		}
 	})
 }
+
+// A start could not make the value from its recipe.
+func TestTheJournalGetsTheValueOfARecipe(t *testing.T) {
+	op := kv.Op{Kind: kv.Set, Key: []byte("key"), Value: []byte("new"), Make: func(_, recipe []byte) []byte { return bytes.ToUpper(recipe) }}
+	if record := appendWrite(nil, &kv.Write{State: []kv.Op{op}}); !bytes.HasSuffix(record, []byte("NEW")) {
+		t.Errorf("the journal gets %q", record)
+	}
+}

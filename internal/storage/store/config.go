@@ -46,7 +46,7 @@ type Config struct {
 	// after MarkPlainValues.
 	Plain func(key, value []byte) bool
 	// Hashed, if not nil, reports whether the bytes 3 to 6 of the keys with a first byte are a hash. Short pairs with such keys are then
-	// overwritten in memory (residents.go). That pays only if ValueCacheBytes has room for some kB for each value of the bytes 0 to 2.
+	// overwritten in memory (package overlay). That pays only if ValueCacheBytes has room for some kB for each value of the bytes 0 to 2.
 	Hashed func(first byte) bool
 	// Logger receives messages about stalls, damage and failure (default slog.DiscardHandler).
 	Logger *slog.Logger

@@ -6,11 +6,12 @@ import (
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/quorddb/quord/internal/storage/store/memkey"
 )
 
 // A scan steps over the deleted keys in its range until a compaction has removed them. Two things keep their number low:
 //
-//   - A key that is created and deleted between two checkpoints leaves nothing behind (memtable.forget).
+//   - A key that is created and deleted between two checkpoints leaves nothing behind (package overlay).
 //   - Scans report the deleted keys that they step over. Once these steps have cost about as much as a compaction of their range,
 //     Reclaim compacts it. So the store spends at most twice of what the better choice would have cost.
 
@@ -52,13 +53,13 @@ func (w *wastedSteps) note(lower, upper []byte, s *steps) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	r := w.ranges[firstByte(lower)]
+	r := w.ranges[memkey.FirstByte(lower)]
 	if r == nil {
 		if w.ranges == nil {
 			w.ranges = map[byte]*wastedRange{}
 		}
 		r = &wastedRange{lower: bytes.Clone(lower), upper: bytes.Clone(upper)}
-		w.ranges[firstByte(lower)] = r
+		w.ranges[memkey.FirstByte(lower)] = r
 	}
 	if bytes.Compare(lower, r.lower) < 0 {
 		r.lower = bytes.Clone(lower)
@@ -85,7 +86,7 @@ func (w *wastedSteps) take(size func(lower, upper []byte) int64) (due []wastedRa
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, r := range due {
-		delete(w.ranges, firstByte(r.lower))
+		delete(w.ranges, memkey.FirstByte(r.lower))
 	}
 	return due
 }
@@ -110,5 +111,5 @@ func (s *Store) compactionBytes(lower, upper []byte) int64 {
 	if err != nil { // the compaction reports the damage
 		tables = 0
 	}
-	return int64(tables) + s.batchBytes()
+	return int64(tables) + s.above.BatchBytes()
 }

@@ -66,10 +66,11 @@ func TestShortLivedKeysLeaveNothingBehind(t *testing.T) {
 	if _, err := s.GetAt(version, remove[0].Key); !errors.Is(err, kv.ErrStaleVersion) {
 		t.Errorf("a read at the version before the deletion: %v", err)
 	}
-	if n := (*s.memtables.Load())[0].len(); n != 30 {
+	c := s.capture(s.journal.Last)
+	if n := c.state.Len(); n != 30 {
 		t.Errorf("the memtable has %d keys, want 30", n)
 	}
-	if err := s.checkpointAside(); err != nil {
+	if err := errors.Join(s.journal.Sync(c.number), s.flushCapture(&c)); err != nil {
 		t.Fatal(err)
 	}
 	if live, steps := wastedBy(t, s, s.Scan); live != 30 || steps != 0 {

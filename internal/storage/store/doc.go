@@ -31,8 +31,8 @@
 //   - The memory for changes is bounded: Writes wait for a checkpoint when there are three times as many changes as
 //     trigger one.
 //
-// A read looks for a key first among the residents (residents.go), and then in the memtables of this package, newest first (memtable.go, runs.go); a snapshot ignores Writes
-// that are newer than itself. Then it looks in the cache of Pebble's values (value_cache.go, slab.go), and then in Pebble
+// A read looks for a key first among the residents and in the memtables (package overlay); a snapshot ignores Writes
+// that are newer than itself. Then it looks in the cache of Pebble's values (package valuecache), and then in Pebble
 // (lookup.go), unless a filter knows that the key is not there (key_filter.go). Prefetch prepares several reads (prefetch.go),
 // and Fetch waits for the disk at many keys at once (fetch.go, readers.go). Of a value that is only replaced, it may read just the length (lengths.go).
 // A checkpoint updates the cache, commits to Pebble, and then removes the memtables.
@@ -41,7 +41,7 @@
 //
 // applyMu serialises Apply. Any number of goroutines may read. Lock order: the counter of running reads
 // (active_reads.go), the lock of the running checkpoint, applyMu, then one of groupMu, snapMu, the locks of the
-// journal, or the lock of a shard of a memtable or of the cache, or those of package leaves. No other lock is taken under one of the latter. Close
+// journal, or those of the packages overlay, valuecache and leaves. No other lock is taken under one of the latter. Close
 // waits for running reads, so it must not be called within a Scan. One goroutine takes the checkpoints that are due,
 // 64 read for fetches, and Pebble starts its own. Close waits for all of them. If Pebble panicked while it held its locks, its goroutines
 // and the lock of the directory remain until the process ends.

@@ -33,7 +33,7 @@ func (s *Store) HoldCompactions() { s.compactions.hold() }
 func (s *Store) ShortRuns() {
 	s.applyMu.Lock()
 	defer s.applyMu.Unlock()
-	s.minRun = 2
+	s.above.SetMinRun(2)
 }
 
 // ShortTables makes the tables of Bulks and loads hold a few pairs.

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/storage/kv"
+	"github.com/quorddb/quord/internal/storage/store/memkey"
+	"github.com/quorddb/quord/internal/storage/store/valuecache"
 )
 
 var _, _ kv.Fetcher = (*Store)(nil), (*snapshot)(nil)
@@ -71,12 +73,10 @@ func (s *Store) Cold() bool { return s.lookup.cold.is() && s.valueCache != nil }
 
 // Cached implements kv.Fetcher.
 func (s *Store) Cached(key []byte) (value []byte, ok bool) {
-	if f, resident := s.residents.Peek(key); resident {
-		value, ok = f.Value, true
-	} else if value, ok = s.memtables.Load().get(key, now); !ok {
-		value, ok = s.valueCache.peek(key)
+	if value, ok = s.above.Peek(key); !ok {
+		value, ok = s.valueCache.Peek(key)
 	}
-	if ok = ok || s.keys.lacks(hashOf(key)); ok {
+	if ok = ok || s.keys.lacks(memkey.Hash(key)); ok {
 		s.lookup.cold.add(cachedPoints)
 	}
 	return value, ok
@@ -84,14 +84,6 @@ func (s *Store) Cached(key []byte) (value []byte, ok bool) {
 
 // fetchesPerCache is the number of full fetches that the cache of values has room for.
 const fetchesPerCache = 16
-
-// longestFetched returns the length of the longest value that a fetch reads. Dozens of readers must not each load a longer one.
-func (s *Store) longestFetched() int {
-	if s.valueCache == nil {
-		return maxCachedValue
-	}
-	return s.valueCache.maxValue
-}
 
 // Fetch implements kv.Fetcher.
 func (s *Store) Fetch(jobs int, job func(state kv.Reader, i int)) {
@@ -108,7 +100,7 @@ func (s *Store) Fetch(jobs int, job func(state kv.Reader, i int)) {
 func (r *snapshot) Cold() bool { return r.store.coldSnapshots.is() }
 
 // Cached implements kv.Fetcher. A snapshot does not use the cache of values.
-func (r *snapshot) Cached(key []byte) (value []byte, ok bool) { return r.above.get(key) }
+func (r *snapshot) Cached(key []byte) (value []byte, ok bool) { return r.above.Get(key) }
 
 // Fetch implements kv.Fetcher.
 func (r *snapshot) Fetch(jobs int, job func(state kv.Reader, i int)) {
@@ -143,15 +135,15 @@ func (f *fetch) Get(key []byte) ([]byte, error) {
 }
 
 func (f *fetch) get(key []byte, want need) (value []byte, length int, err error) {
-	s, moment := f.snapshot.store, f.snapshot.above.number
-	value, cached := f.snapshot.above.get(key)
+	s, moment := f.snapshot.store, f.snapshot.above.Number()
+	value, cached := f.snapshot.above.Get(key)
 	switch {
 	case cached && value == nil:
 		return nil, 0, kv.ErrNotFound
 	case cached:
 		return value, 0, nil
 	case f.forStore:
-		value, cached = s.valueCache.peek(key)
+		value, cached = s.valueCache.Peek(key)
 	}
 	if !cached {
 		value, length, err = f.load(key, want)
@@ -171,28 +163,28 @@ func (f *fetch) load(key []byte, want need) (value []byte, length int, err error
 		value, length, err = s.getFlushed(key, byFetch, want)
 	default:
 		watch := s.watchLookup()
-		value, _, err = s.lookup.getFiltered(f.snapshot.snap, key, s.longestFetched(), wantValue)
+		value, _, err = s.lookup.getFiltered(f.snapshot.snap, key, s.valueCache.Longest(), wantValue)
 		_, waited := watch.end()
 		s.coldSnapshots.note(waited)
 	}
 	cost := len(key) + len(value)
 	if length > 0 {
-		cost += entryCost
+		cost += valuecache.EntryCost
 	}
 	f.room.Add(-int64(cost))
 	return value, length, err
 }
 
 func (f *fetch) Scan(lower, upper []byte, fn func(key, value []byte) bool) error {
-	return f.scan(ascending, lower, upper, fn)
+	return f.scan(memkey.Ascending, lower, upper, fn)
 }
 
 func (f *fetch) Descend(lower, upper []byte, fn func(key, value []byte) bool) error {
-	return f.scan(descending, lower, upper, fn)
+	return f.scan(memkey.Descending, lower, upper, fn)
 }
 
 // scan fills only the cache of blocks.
-func (f *fetch) scan(d direction, lower, upper []byte, fn func(key, value []byte) bool) error {
+func (f *fetch) scan(d memkey.Direction, lower, upper []byte, fn func(key, value []byte) bool) error {
 	full := false
 	err := f.snapshot.scan(d, lower, upper, func(key, value []byte) bool {
 		full = f.room.Add(-int64(len(key)+len(value))) < 0
@@ -230,22 +222,4 @@ func (s *Store) noteLookup(by asker, took time.Duration, waited bool) {
 	if s.Cold() {
 		s.counts.waits.Add(1)
 	}
-}
-
-// peek is like get, but neither counts the lookup nor marks the entry as used. It misses long values.
-func (c *valueCache) peek(key []byte) (value []byte, ok bool) {
-	if c == nil {
-		return nil, false
-	}
-	hash := hashOf(key)
-	s := c.shard(hash)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if i := s.short.find(key, hash); i >= 0 {
-		return s.short.at(s.short.cells[i].spot).value(), true
-	}
-	if e := s.find(key, hash); e != nil && e.size == 0 {
-		return e.value, true
-	}
-	return nil, false
 }

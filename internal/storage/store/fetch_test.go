@@ -100,7 +100,7 @@ func TestAFetchLeavesOutLongValues(t *testing.T) {
 			}
 			f.Fetch(1, func(state kv.Reader, _ int) {
 				value, err := state.Get(fetchedKey(0))
-				if long := size > maxCachedValue; long != errors.Is(err, kv.ErrFetchFull) || !long && len(value) != size {
+				if long := size > s.valueCache.Longest(); long != errors.Is(err, kv.ErrFetchFull) || !long && len(value) != size {
 					t.Errorf("%T has fetched %d of %d bytes: %v", f, len(value), size, err)
 				}
 			})

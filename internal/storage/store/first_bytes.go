@@ -7,6 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/quorddb/quord/internal/storage/kv"
+	"github.com/quorddb/quord/internal/storage/store/memkey"
 )
 
 // firstBytes is the set of the first bytes of all keys that the store has ever contained, since Open at the latest. A
@@ -16,16 +17,8 @@ import (
 // Apply adds bytes before the keys become visible. Any number of goroutines may read.
 type firstBytes [4]atomic.Uint64
 
-// firstByte returns the first byte of a key; the empty key counts as one with a 0.
-func firstByte(key []byte) byte {
-	if len(key) == 0 {
-		return 0
-	}
-	return key[0]
-}
-
 func (f *firstBytes) add(key []byte) {
-	b := firstByte(key)
+	b := memkey.FirstByte(key)
 	if word, bit := &f[b/64], uint64(1)<<(b%64); word.Load()&bit == 0 {
 		word.Or(bit)
 	}
@@ -50,7 +43,7 @@ func (f *firstBytes) read(db *pebble.DB) error {
 		if it.First() {
 			key := it.Key()[1:]
 			f.add(key)
-			if first := firstByte(key); first < 0xff {
+			if first := memkey.FirstByte(key); first < 0xff {
 				from = []byte{first + 1}
 			}
 		}
@@ -63,7 +56,7 @@ func (f *firstBytes) read(db *pebble.DB) error {
 
 // mayContain reports whether the store may contain a key in [lower, upper). An empty upper means no bound.
 func (f *firstBytes) mayContain(lower, upper []byte) bool {
-	first, last := int(firstByte(lower)), 0xff
+	first, last := int(memkey.FirstByte(lower)), 0xff
 	if len(upper) > 0 {
 		last = int(upper[0])
 		if len(upper) == 1 && last > 0 {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorddb/quord/internal/storage/kv"
+	"github.com/quorddb/quord/internal/storage/store/memkey"
 	"pgregory.net/rapid"
 )
 
@@ -26,7 +27,7 @@ func TestFirstBytes(t *testing.T) {
 		some, same := false, false
 		for _, k := range keys {
 			some = some || bytes.Compare(k, lower) >= 0 && (len(upper) == 0 || bytes.Compare(k, upper) < 0)
-			same = same || len(lower) > 0 && firstByte(k) == lower[0]
+			same = same || len(lower) > 0 && memkey.FirstByte(k) == lower[0]
 		}
 		if some && (!f.mayContain(lower, upper) || len(left) != len(ops)) {
 			t.Fatalf("%x to %x is taken for empty in spite of %x", lower, upper, keys)

@@ -1,6 +1,10 @@
 package store
 
-import "github.com/cockroachdb/pebble/v2"
+import (
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/quorddb/quord/internal/storage/store/memkey"
+	"github.com/quorddb/quord/internal/storage/store/overlay"
+)
 
 // A scan of a snapshot steps over the keys that were written later, up to the next one that it shows: in Pebble, and in each memtable. If
 // one of these has only such keys, each page of a long read would step over all of them again. So a snapshot remembers where they were.
@@ -14,24 +18,14 @@ type gaps struct {
 
 // scanPage is an ascending scan with an upper bound. It closes the iterator.
 func (r *snapshot) scanPage(it *pebble.Iterator, lower, upper []byte, n *steps, fn func(key, value []byte) bool) error {
-	known, found := r.gaps.Load(), &gaps{lower: string(lower), above: make([]string, r.above.layers())}
+	known, found := r.gaps.Load(), &gaps{lower: string(lower)}
 	if known == nil || known.lower > found.lower {
 		known = found
 	}
-	from := func(end string) []byte { return bytesOf(min(max(end, found.lower), string(upper))) }
-	above := &changes{direction: ascending, cursors: make([]cursor, r.above.layers())}
-	for i := range above.cursors {
-		c, l := &above.cursors[i], r.above.table(i)
-		r.above.begin(c, i, ascending, from(known.above[i]), upper)
-		if known.above[i] > found.lower && l != nil && l.runs == nil {
-			c.ranges = l.tombstones.between(found.lower, string(upper), true, r.above.number)
-		}
-		if found.above[i] = string(upper); c.ok {
-			found.above[i] = c.key
-		}
-	}
+	var above overlay.Changes
+	above, found.above = r.above.Page(found.lower, upper, known.above)
 	first := func() bool {
-		ok := it.SeekGE(stateKey(from(known.pebble)))
+		ok := it.SeekGE(stateKey(memkey.Bytes(min(max(known.pebble, found.lower), string(upper)))))
 		switch {
 		case ok:
 			found.pebble = string(it.Key()[1:])
@@ -40,7 +34,7 @@ func (r *snapshot) scanPage(it *pebble.Iterator, lower, upper []byte, n *steps, 
 		}
 		return ok
 	}
-	return scanFrom(first, ascending, above, it, n, func(key, value []byte) bool {
+	return scanFrom(first, memkey.Ascending, omitNone, &above, it, n, func(key, value []byte) bool {
 		more := fn(key, value)
 		if !more {
 			r.gaps.Store(found)

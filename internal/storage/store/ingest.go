@@ -12,6 +12,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/quorddb/quord/internal/storage/kv"
+	"github.com/quorddb/quord/internal/storage/store/memkey"
+	"github.com/quorddb/quord/internal/storage/store/overlay"
 )
 
 // An ingestion gives Pebble the tables of Bulks, and small ones with the other changes, in one record of its manifest. The journal has
@@ -168,10 +170,10 @@ func (in *ingestion) run() error {
 	}
 	s.keys.next = nil // so would the one that is being built
 	for _, r := range slices.Concat(deleted, set) {
-		s.residents.Clear(bytesOf(r.lower), bytesOf(r.upper), s.residents.Floor())
+		s.residents.Clear(memkey.Bytes(r.Lower), memkey.Bytes(r.Upper), s.residents.Floor())
 	}
-	s.valueCache.hideRanges(deleted, set)
-	defer s.valueCache.end()
+	s.valueCache.HideRanges(deleted, set)
+	defer s.valueCache.End()
 	if err := guard(func() error { return s.db.Ingest(context.Background(), paths) }); err != nil {
 		return err
 	}
@@ -222,33 +224,33 @@ func (in *ingestion) changeLogs() error {
 
 // changeState adds the changes of the state that the tables of the Bulks lack. It returns all deleted ranges, and the keys that the Write
 // sets, in order.
-func (in *ingestion) changeState() (deleted, set []keyRange) {
+func (in *ingestion) changeState() (deleted, set []memkey.Range) {
 	s := in.store
-	var all rangeTombstones
+	var all []memkey.Range
 	for _, r := range in.ranges {
-		all.add(keyRange{lower: string(r[0]), upper: string(r[1])}, 0)
+		all = append(all, memkey.Range{Lower: string(r[0]), Upper: string(r[1])})
 	}
 	for i := range in.write.State {
 		if op := &in.write.State[i]; op.Kind == kv.Set {
 			s.firstBytes.add(op.Key)
-			s.keys.add(hashOf(op.Key))
-			set = append(set, keyRange{lower: string(op.Key), upper: string(op.Key) + "\x00"})
+			s.keys.add(memkey.Hash(op.Key))
+			set = append(set, memkey.Range{Lower: string(op.Key), Upper: string(op.Key) + "\x00"})
 			in.changes = append(in.changes, kv.Op{Kind: kv.Set, Key: stateKey(op.Key), Value: op.Made()})
-		} else if bytes.Compare(op.Key, op.Value) < 0 {
-			all.add(keyRange{lower: string(op.Key), upper: string(op.Value)}, 0)
+		} else {
+			all = append(all, memkey.Range{Lower: string(op.Key), Upper: string(op.Value)})
 		}
 	}
-	slices.SortFunc(set, func(a, b keyRange) int { return strings.Compare(a.lower, b.lower) })
+	slices.SortFunc(set, func(a, b memkey.Range) int { return strings.Compare(a.Lower, b.Lower) })
 	slices.SortFunc(in.filled, func(a, b [2][]byte) int { return bytes.Compare(a[0], b[0]) })
-	deleted = all.between("", "", false, now)
+	deleted = overlay.Disjoint(all)
 	filled := in.filled
 	for _, r := range deleted {
-		lower := []byte(r.lower)
-		for ; len(filled) > 0 && string(filled[0][0]) < r.upper; filled = filled[1:] {
+		lower := []byte(r.Lower)
+		for ; len(filled) > 0 && string(filled[0][0]) < r.Upper; filled = filled[1:] {
 			in.deleteStored(lower, filled[0][0])
 			lower = filled[0][1]
 		}
-		in.deleteStored(lower, []byte(r.upper))
+		in.deleteStored(lower, []byte(r.Upper))
 	}
 	return deleted, set
 }
@@ -310,5 +312,5 @@ func sameKind(a, b []byte) bool {
 	if a[0] != statePrefix || b[0] != statePrefix {
 		return a[0] != statePrefix && b[0] != statePrefix
 	}
-	return firstByte(a[1:]) == firstByte(b[1:])
+	return memkey.FirstByte(a[1:]) == memkey.FirstByte(b[1:])
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/quorddb/quord/internal/base/prefetch"
+	"github.com/quorddb/quord/internal/storage/store/memkey"
 )
 
 // Each write of a new key first looks for its old value. Pebble takes microseconds to find that there is none, so a Bloom filter of all
@@ -159,7 +160,7 @@ func (f *keyFilter) fill(ctx context.Context, it *pebble.Iterator) (complete boo
 		return false
 	}
 	more := it.First()
-	for more && ctx.Err() == nil && f.add(hashOf(it.Key()[1:])) {
+	for more && ctx.Err() == nil && f.add(memkey.Hash(it.Key()[1:])) {
 		more = it.Next()
 	}
 	return it.Close() == nil && !more

@@ -2,8 +2,8 @@ package store
 
 import (
 	"github.com/cockroachdb/pebble/v2"
-
 	"github.com/quorddb/quord/internal/storage/kv"
+	"github.com/quorddb/quord/internal/storage/store/memkey"
 )
 
 // A table keeps three bits beside its reference to a value in a blob file. One of them holds the result of Config.Needless, so a scan of
@@ -63,17 +63,17 @@ func (c *Config) omitting(fn func(key, value []byte) bool) func(key, value []byt
 
 // ScanKeys implements kv.KeyScanner.
 func (s *Store) ScanKeys(lower, upper []byte, fn func(key, value []byte) bool) error {
-	return s.scan(scanMode{direction: ascending, omit: omitNeedless}, lower, upper, s.cfg.omitting(fn))
+	return s.scan(scanMode{direction: memkey.Ascending, omit: omitNeedless}, lower, upper, s.cfg.omitting(fn))
 }
 
 // ListKeys implements kv.KeyLister.
 func (s *Store) ListKeys(lower, upper []byte, fn func(key []byte) bool) error {
-	return s.scan(scanMode{direction: ascending, omit: omitAll}, lower, upper, func(key, _ []byte) bool { return fn(key) })
+	return s.scan(scanMode{direction: memkey.Ascending, omit: omitAll}, lower, upper, func(key, _ []byte) bool { return fn(key) })
 }
 
 // ScanKeysAt implements kv.VersionKeyScanner.
 func (s *Store) ScanKeysAt(version uint64, lower, upper []byte, fn func(key, value []byte) bool) error {
-	return s.scan(scanMode{direction: ascending, version: &version, omit: omitNeedless}, lower, upper, s.cfg.omitting(fn))
+	return s.scan(scanMode{direction: memkey.Ascending, version: &version, omit: omitNeedless}, lower, upper, s.cfg.omitting(fn))
 }
 
 // ScanKeys implements kv.KeyScanner.
@@ -88,7 +88,5 @@ func (r *snapshot) ScanKeys(lower, upper []byte, fn func(key, value []byte) bool
 	}
 	var n steps
 	defer r.store.wasted.note(lower, upper, &n)
-	above := r.above.between(ascending, lower, upper)
-	above.omit = omitNeedless
-	return scan(ascending, above, it, &n, r.store.cfg.omitting(fn))
+	return scan(memkey.Ascending, omitNeedless, r.above.Between(memkey.Ascending, lower, upper), it, &n, r.store.cfg.omitting(fn))
 }

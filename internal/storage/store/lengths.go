@@ -38,18 +38,3 @@ const (
 	wantValue need = iota
 	wantLength
 )
-
-// insertLength is like insert for the length of a plain value.
-func (c *valueCache) insertLength(t ticket, key []byte, length int) {
-	if c == nil {
-		return
-	}
-	s := c.shard(t.hash)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if c.honours(t) && s.find(key, t.hash) == nil && s.short.find(key, t.hash) < 0 {
-		e := &cacheEntry{key: string(key), size: length, plain: true}
-		s.add(e, t.hash)
-		s.shrink(e)
-	}
-}

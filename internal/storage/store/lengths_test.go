@@ -71,14 +71,14 @@ func TestALengthEndsWithItsValue(t *testing.T) {
 	for _, op := range []kv.Op{setOp("plain", "new"), {Kind: kv.Delete, Key: key}, {Kind: kv.DeleteRange, Key: key, Value: []byte("q")}} {
 		s, _ := newPlain(t, true)
 		fetchLength(s, "plain")
-		_, early, _ := s.valueCache.get(key)
+		_, early, _ := s.valueCache.Get(key)
 		if _, err := s.Apply(&kv.Write{State: []kv.Op{op}}, false); err != nil {
 			t.Fatal(err)
 		}
 		for _, step := range []func() error{
 			func() error { return nil },
 			s.Checkpoint,
-			func() error { s.valueCache.insertLength(early, key, 1000); return nil }, // by a fetch that began before the Write
+			func() error { s.valueCache.InsertLength(early, key, 1000); return nil }, // by a fetch that began before the Write
 		} {
 			if err := step(); err != nil {
 				t.Fatal(err)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/quorddb/quord/internal/storage/kv"
+	"github.com/quorddb/quord/internal/storage/store/overlay"
 )
 
 // A checkpoint whose changes are mostly a load (kv.Op.Loaded) writes its tables itself, and Pebble ingests them in one record of its
@@ -21,41 +22,14 @@ import (
 // checkpoint usually overlaps the last one of the checkpoint before.
 const loadTables = 4
 
-// load describes the loaded changes of memtables.
-type load struct {
-	bytes int64     // their part of memtable.bytes
-	kinds [256]bool // the first bytes of their keys
-}
-
-func (l *load) add(key []byte, bytes int64) {
-	l.bytes += bytes
-	l.kinds[firstByte(key)] = true
-}
-
-// load returns the load of captured memtables.
-func (ls memtables) load() *load {
-	all := new(load)
-	for _, l := range ls {
-		all.bytes += l.loaded.bytes
-		for kind, loaded := range l.loaded.kinds {
-			all.kinds[kind] = all.kinds[kind] || loaded
-		}
-	}
-	return all
-}
-
 // manyShortChanges reports whether a capture is large, and its values mostly short. Only a batch puts long values into blob files.
 func (s *Store) manyShortChanges(c *capture) bool {
 	const large = 16 // times Config.MemTableBytes
-	changes := c.residentKeys
-	for _, l := range c.tables {
-		changes += l.len()
-	}
-	return c.bytes() > large*s.cfg.MemTableBytes && c.batchBytes() < changes*minSeparatedValue/2
+	return c.state.Bytes() > large*s.cfg.MemTableBytes && c.state.BatchBytes() < c.state.Len()*minSeparatedValue/2
 }
 
 // writeLoad is like writeBatch, with tables.
-func (s *Store) writeLoad(c *capture, changed *changes, each func(key string, value []byte)) error {
+func (s *Store) writeLoad(c *capture, changed *overlay.Changes, each func(key string, value []byte)) error {
 	w := loadWriter{store: s}
 	defer func() { s.removeTables(w.tables) }()
 	if err := w.addOwn(s.ownBatch(c, 0)); err != nil {
@@ -76,13 +50,13 @@ func (s *Store) writeLoad(c *capture, changed *changes, each func(key string, va
 	})
 	switch {
 	case err == nil:
-		s.valueCache.end()
+		s.valueCache.End()
 	case errors.As(err, new(*panicked)): // Pebble may still hold its locks
 	case s.Err() == nil && pebble.IsCorruptionError(err):
 		// Pebble reads the tables that the new ones overlap, before it changes anything. A batch can write over their damage.
 		s.removeTables(w.tables)
 		w.tables = nil
-		return s.writeBatch(c, c.between(ascending, nil, nil), func(string, []byte) {})
+		return s.writeBatch(c, c.state.Changes(), func(string, []byte) {})
 	}
 	return err
 }
@@ -150,17 +124,13 @@ func (w *loadWriter) addOwn(b *pebble.Batch) error {
 }
 
 // addState is like fillState.
-func (w *loadWriter) addState(c *changes, each func(key string, value []byte)) error {
-	var all rangeTombstones
-	for _, r := range slices.Concat(c.deletedRanges()...) {
-		all.add(keyRange{lower: r.lower, upper: r.upper}, 0)
-	}
-	deleted := all.between("", "", false, now)
+func (w *loadWriter) addState(c *overlay.Changes, each func(key string, value []byte)) error {
+	deleted := overlay.Disjoint(slices.Concat(c.DeletedRanges()...))
 	var stored []byte
 	for n := 1; ; n++ {
-		key, value, ok := c.next()
-		for ; len(deleted) > 0 && (!ok || deleted[0].lower <= key); deleted = deleted[1:] {
-			if err := w.add(kv.DeleteRange, stateKey([]byte(deleted[0].lower)), stateKey([]byte(deleted[0].upper))); err != nil {
+		key, value, ok := c.Next()
+		for ; len(deleted) > 0 && (!ok || deleted[0].Lower <= key); deleted = deleted[1:] {
+			if err := w.add(kv.DeleteRange, stateKey([]byte(deleted[0].Lower)), stateKey([]byte(deleted[0].Upper))); err != nil {
 				return err
 			}
 		}

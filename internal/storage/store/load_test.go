@@ -35,7 +35,7 @@ func TestALoadGoesToTheLastLevel(t *testing.T) {
 	if last := levels[len(levels)-1]; last.TableBytesIngested < copiedKeys*100 || last.TablesIngested < 10 {
 		t.Errorf("the last level has got %d bytes in %d tables", last.TableBytesIngested, last.TablesIngested)
 	}
-	if n := s.valueCache.metrics().Entries; n != 1 {
+	if n := s.valueCache.Metrics().Entries; n != 1 {
 		t.Errorf("the cache has %d values, want only the head", n)
 	}
 	s.wantPairs(1)
@@ -131,7 +131,7 @@ func TestALoadIsNotCutInsideADeletedRange(t *testing.T) {
 	s.must(s.Checkpoint())
 	apply(true, deletion("a1", "b5"), setOp("a1", long), setOp("a2", long), setOp("b1", long), setOp("b4", long))
 	s.applyMu.Lock()
-	s.rotate() // the ranges of two memtables may overlap
+	s.above.Rotate() // the ranges of two memtables may overlap
 	s.applyMu.Unlock()
 	apply(true, deletion("b2", "c5"), setOp("c1", long), setOp("c2", long), setOp("c6", long), deletion("d1", "d5"))
 	s.must(s.Checkpoint())
@@ -191,7 +191,7 @@ func TestALargeCheckpointOfShortValuesIsIngested(t *testing.T) {
 		if err := errors.Join(err, s.Checkpoint()); err != nil {
 			t.Fatal(err)
 		}
-		if n, cached := s.db.Metrics().Ingest.Count, s.valueCache.metrics().Entries; n != ingestions || cached != len(w.State) {
+		if n, cached := s.db.Metrics().Ingest.Count, s.valueCache.Metrics().Entries; n != ingestions || cached != len(w.State) {
 			t.Errorf("values of %d bytes: %d ingestions, %d values in the cache", length, n, cached)
 		}
 		stored := 0

@@ -7,6 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/quorddb/quord/internal/storage/kv"
+	"github.com/quorddb/quord/internal/storage/store/overlay"
 )
 
 // group is the state of a group's log in memory: its bounds, so that Apply does not read the disk, and the entries that
@@ -121,7 +122,7 @@ func (c *groupCapture) fill(b *pebble.Batch) {
 
 // batchBytes returns at least the bytes that fill adds.
 func (c *groupCapture) batchBytes() int64 {
-	return int64((2*pointDeletes+len(c.tail)+1)*(opOverhead+logKeyLen+entryOverhead)+hardLen) + dataBytes(c.tail)
+	return int64((2*pointDeletes+len(c.tail)+1)*(overlay.OpOverhead+logKeyLen+entryOverhead)+hardLen) + dataBytes(c.tail)
 }
 
 // live returns the range of entries in the log.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/quorddb/quord/internal/storage/kv"
+	"github.com/quorddb/quord/internal/storage/store/valuecache"
 )
 
 // Metrics are the metrics of a store. Sizes are in bytes, and counters start with Open.
@@ -16,7 +17,8 @@ type Metrics struct {
 	// Groups is the number of existing groups.
 	Groups int
 
-	Values ValueCacheMetrics
+	// Values describes the cache of values together with the residents.
+	Values valuecache.Metrics
 
 	// Compactions counts the finished compactions.
 	Compactions        int64
@@ -38,13 +40,6 @@ type Metrics struct {
 	DiskFull uint64
 	// Failed is set if the store refuses writes; Err returns the cause.
 	Failed bool
-}
-
-// ValueCacheMetrics are the metrics of the cache of values, together with the residents.
-type ValueCacheMetrics struct {
-	Entries           int
-	Bytes, LimitBytes int64
-	Hits, Misses      uint64
 }
 
 type counts struct{ stalls, corruptions, tablesWritten, waits atomic.Uint64 }
@@ -80,13 +75,13 @@ func (s *Store) Metrics() (Metrics, error) {
 	m.TablesWrittenBytes = s.counts.tablesWritten.Load()
 	// Local.LiveSize, which is part of Pebble's sum, lacks the blob files that Open has found.
 	m.DiskBytes = p.DiskSpaceUsage() - p.BlobFiles.Local.LiveSize + p.BlobFiles.LiveSize + journal.Live
-	m.PendingBytes = uint64(s.changedBytes())
+	m.PendingBytes = uint64(s.above.Bytes())
 	m.Compactions, m.CompactionsRunning, m.ReadAmplification = p.Compact.Count, int(p.Compact.NumInProgress), p.ReadAmp()
 	return m, nil
 }
 
-func (s *Store) valueMetrics() ValueCacheMetrics {
-	m, r := s.valueCache.metrics(), s.residents.Table
+func (s *Store) valueMetrics() valuecache.Metrics {
+	m, r := s.valueCache.Metrics(), s.residents
 	if r.Bytes() > 0 {
 		m.Entries, m.Bytes, m.Hits, m.LimitBytes = m.Entries+int(r.Len()), m.Bytes+r.Bytes(), m.Hits+r.Hits(), s.cacheRoom()
 	}

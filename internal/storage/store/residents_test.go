@@ -16,6 +16,7 @@ import (
 	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/storage/kv"
 	"github.com/quorddb/quord/internal/storage/store"
+	"github.com/quorddb/quord/internal/storage/store/valuecache"
 )
 
 func allHashed(byte) bool { return true }
@@ -214,7 +215,7 @@ func missesOf(t *testing.T, s *store.Store, from, to int) uint64 {
 	return valueMetrics(t, s).Misses - before
 }
 
-func valueMetrics(t *testing.T, s *store.Store) store.ValueCacheMetrics {
+func valueMetrics(t *testing.T, s *store.Store) valuecache.Metrics {
 	t.Helper()
 	m, err := s.Metrics()
 	if err != nil {

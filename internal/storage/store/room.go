@@ -100,7 +100,7 @@ func (s *Store) measure() int64 {
 }
 
 // checkpointBytes returns about how much a checkpoint would write now.
-func (s *Store) checkpointBytes() int64 { return s.batchBytes() + s.entryBytes.Load() }
+func (s *Store) checkpointBytes() int64 { return s.above.BatchBytes() + s.entryBytes.Load() }
 
 // checkpointIfRoom takes a checkpoint unless it might fill the disk, and reports whether it has.
 func (s *Store) checkpointIfRoom() (bool, error) {

@@ -106,7 +106,7 @@ func (s *Store) Reclaim(ctx context.Context, data int64) error {
 	if !quiet {
 		return nil
 	}
-	if s.backlog.Load() >= quietBacklog || s.changedBytes() >= memoryFactor*quietBacklog {
+	if s.backlog.Load() >= quietBacklog || s.above.Bytes() >= memoryFactor*quietBacklog {
 		if _, err := s.checkpointIfRoom(); err != nil {
 			return err
 		}

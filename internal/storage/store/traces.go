@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/quorddb/quord/internal/storage/kv"
+	"github.com/quorddb/quord/internal/storage/store/memkey"
 )
 
 // maxListings bounds how often Traces begins again because a compaction has replaced a table.
@@ -22,14 +23,14 @@ func (s *Store) Traces(lower, upper []byte, fn func(key []byte)) (err error) {
 	defer s.reads.leave()
 	// The memtables come first: a checkpoint drops them only when its tables are listed.
 	s.applyMu.Lock()
-	o := s.overlayOf(lower, upper)
-	changed := o.between(ascending, lower, upper)
-	for key, value, ok := changed.next(); ok; key, value, ok = changed.next() {
+	o := s.above.View(lower, upper, s.journal.Last())
+	changed := o.Between(memkey.Ascending, lower, upper)
+	for key, value, ok := changed.Next(); ok; key, value, ok = changed.Next() {
 		if value != nil {
-			fn(bytesOf(key))
+			fn(memkey.Bytes(key))
 		}
 	}
-	o.window.Close()
+	o.Close()
 	s.applyMu.Unlock()
 	for range maxListings {
 		if err = s.traceTables(stateKey(lower), stateKey(upper), fn); !errors.Is(err, iofs.ErrNotExist) {
@@ -72,12 +73,12 @@ func (s *Store) traceTable(path string, lower, upper []byte, fn func(key []byte)
 		return errors.Join(err, readable.Close())
 	}
 	defer r.Close() // read only
-	for _, d := range []direction{ascending, descending} {
+	for _, d := range []memkey.Direction{memkey.Ascending, memkey.Descending} {
 		it, err := r.NewIter(sstable.NoTransforms, lower, upper, sstable.DebugHandlesBlobContext) // reads no blob file
 		if err != nil {
 			return err
 		}
-		if d == ascending {
+		if d == memkey.Ascending {
 			for e := it.SeekGE(lower, 0); e != nil; e = it.Next() {
 				fn(e.K.UserKey[1:])
 			}

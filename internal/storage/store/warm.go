@@ -79,13 +79,9 @@ func (s *Store) warmRange(lower, upper []byte, room int64) {
 		return
 	}
 	defer it.Close()
-	tables := *s.memtables.Load()
 	for more := it.First(); more && s.residents.Bytes() < room; more = it.Next() {
 		key, lazy := it.Key()[1:], it.LazyValue()
-		if !s.residents.Takes(key, lazy.Len()) {
-			continue
-		}
-		if _, changed := tables.get(key, now); changed {
+		if !s.residents.Takes(key, lazy.Len()) || s.above.Shadows(key) {
 			continue
 		}
 		value, err := it.ValueAndErr()

@@ -1,9 +1,9 @@
-package store
+package overlay
 
 import (
-	"sort"
 	"sync/atomic"
 
+	"github.com/quorddb/quord/internal/storage/store/memkey"
 	"github.com/tidwall/btree"
 )
 
@@ -27,58 +27,52 @@ type span struct {
 	write uint64
 }
 
-// keyRange is a key range and the number of the Write that deleted it.
-type keyRange struct {
-	lower, upper string
-	write        uint64
-}
-
-func (r *keyRange) cost() int64 { return int64(len(r.lower)+len(r.upper)) + itemCost }
+func rangeCost(lower, upper string) int64 { return int64(len(lower)+len(upper)) + ItemCost }
 
 // add adds a range, which is not empty, and returns by how many bytes the memtable grows. snapshot is the number of the
 // newest open snapshot, or 0.
-func (c *rangeTombstones) add(r keyRange, snapshot uint64) (grown int64) {
-	near := c.overlapping(r.lower, r.upper)
-	if len(near) == 1 && near[0].lower <= r.lower && near[0].upper >= r.upper {
+func (c *rangeTombstones) add(r memkey.Range, snapshot uint64) (grown int64) {
+	near := c.overlapping(r.Lower, r.Upper)
+	if len(near) == 1 && near[0].Lower <= r.Lower && near[0].Upper >= r.Upper {
 		return 0
 	}
 	kept := near[:0]
 	for _, old := range near {
-		if old.write <= snapshot {
+		if old.Write <= snapshot {
 			kept = append(kept, old)
 			continue
 		}
-		c.spans.Delete(old.lower)
-		grown -= old.cost()
-		r.lower, r.upper = min(r.lower, old.lower), max(r.upper, old.upper)
+		c.spans.Delete(old.Lower)
+		grown -= rangeCost(old.Lower, old.Upper)
+		r.Lower, r.Upper = min(r.Lower, old.Lower), max(r.Upper, old.Upper)
 	}
 	put := func(lower, upper string) {
 		if lower < upper {
-			c.spans.Set(lower, span{upper, r.write})
-			grown += (&keyRange{lower: lower, upper: upper}).cost()
+			c.spans.Set(lower, span{upper, r.Write})
+			grown += rangeCost(lower, upper)
 		}
 	}
-	from := r.lower
+	from := r.Lower
 	for _, old := range kept {
-		put(from, old.lower)
-		from = max(from, old.upper)
+		put(from, old.Lower)
+		from = max(from, old.Upper)
 	}
-	put(from, r.upper)
+	put(from, r.Upper)
 	c.readable.Store(c.spans.Copy())
 	return grown
 }
 
 // overlapping returns the ranges that overlap or touch [lower, upper), in order.
-func (c *rangeTombstones) overlapping(lower, upper string) (out []keyRange) {
+func (c *rangeTombstones) overlapping(lower, upper string) (out []memkey.Range) {
 	c.spans.Descend(lower, func(from string, s span) bool {
 		if from < lower && s.upper >= lower {
-			out = append(out, keyRange{from, s.upper, s.write})
+			out = append(out, memkey.Range{Lower: from, Upper: s.upper, Write: s.write})
 		}
 		return from == lower // Ascend finds this one
 	})
 	c.spans.Ascend(lower, func(from string, s span) bool {
 		if from <= upper {
-			out = append(out, keyRange{from, s.upper, s.write})
+			out = append(out, memkey.Range{Lower: from, Upper: s.upper, Write: s.write})
 		}
 		return from <= upper
 	})
@@ -103,14 +97,14 @@ func (c *rangeTombstones) covers(key []byte, number uint64) (held bool) {
 
 // between returns the ranges that overlap [lower, upper) and were deleted by the Write with this number or an earlier
 // one, in order. If bounded is false, there is no upper bound.
-func (c *rangeTombstones) between(lower, upper string, bounded bool, number uint64) (out []keyRange) {
+func (c *rangeTombstones) between(lower, upper string, bounded bool, number uint64) (out []memkey.Range) {
 	shown := c.readable.Load()
 	if shown == nil {
 		return nil
 	}
 	shown.Descend(lower, func(from string, s span) bool {
 		if from < lower && s.upper > lower && s.write <= number {
-			out = append(out, keyRange{from, s.upper, s.write})
+			out = append(out, memkey.Range{Lower: from, Upper: s.upper, Write: s.write})
 		}
 		return from == lower
 	})
@@ -119,21 +113,20 @@ func (c *rangeTombstones) between(lower, upper string, bounded bool, number uint
 			return false
 		}
 		if s.write <= number {
-			out = append(out, keyRange{from, s.upper, s.write})
+			out = append(out, memkey.Range{Lower: from, Upper: s.upper, Write: s.write})
 		}
 		return true
 	})
 	return out
 }
 
-// within reports whether one of the ranges contains key. The ranges are ordered and do not overlap.
-func within(ranges []keyRange, key string) bool { return rangeOf(ranges, key) != nil }
-
-// rangeOf returns the range that contains key, or nil.
-func rangeOf(ranges []keyRange, key string) *keyRange {
-	i := sort.Search(len(ranges), func(i int) bool { return ranges[i].lower > key }) - 1
-	if i < 0 || key >= ranges[i].upper {
-		return nil
+// Disjoint returns ordered ranges that do not overlap, and have the same keys as these.
+func Disjoint(ranges []memkey.Range) []memkey.Range {
+	var all rangeTombstones
+	for _, r := range ranges {
+		if r.Lower < r.Upper {
+			all.add(memkey.Range{Lower: r.Lower, Upper: r.Upper}, 0)
+		}
 	}
-	return &ranges[i]
+	return all.between("", "", false, now)
 }

@@ -1,13 +1,14 @@
-package store
+package valuecache
 
 import (
 	"encoding/binary"
 	"slices"
 
 	"github.com/quorddb/quord/internal/base/prefetch"
+	"github.com/quorddb/quord/internal/storage/store/memkey"
 )
 
-// slab holds the short pairs of one shard of the valueCache. It has no pointer for a pair, so the garbage collector takes no time for
+// slab holds the short pairs of one shard of the Cache. It has no pointer for a pair, so the garbage collector takes no time for
 // millions of them. The lock of the shard guards it.
 //
 // Pairs are appended to chunks. No byte is written twice and no chunk is reused, so a reader may keep a value. A pair that is replaced or
@@ -23,7 +24,7 @@ import (
 type slab struct {
 	chunkBytes int // at most maxChunkBytes
 
-	// cells finds the live pairs by linear probing. The invariant of hashTable holds.
+	// cells finds the live pairs by linear probing. The invariant of memkey.Table holds.
 	cells []slabCell
 	len   int
 	live  int // bytes of the live pairs
@@ -51,6 +52,7 @@ const (
 	// maxSlabPair is the length of the longest key and value that a slab takes. It bounds the unused end of a chunk.
 	maxSlabPair = 768
 	pairHead    = 8
+	minCells    = 8
 	cellBytes   = 8
 	// usedBit is set by a hit, and cleared when the pair gets its second chance.
 	usedBit = 1
@@ -214,7 +216,7 @@ func (s *slab) append(key, value []byte) spot {
 
 // chainOf returns the place in chains for a key.
 func (s *slab) chainOf(key []byte) *spot {
-	id := bucketOf(key)
+	id := memkey.Bucket(key)
 	kind := &s.chains[id>>16]
 	if *kind == nil {
 		*kind = (*[256]spot)(slices.Repeat([]spot{nowhere}, 256))
@@ -242,7 +244,7 @@ func (s *slab) dropOldest(stay survivors) {
 		n := 0
 		for ahead := at; ahead < len(chunk) && n < len(hashes); n++ {
 			p := slabPair(chunk[ahead:])
-			hashes[n], ahead = hashOf(p.key()), ahead+p.size()
+			hashes[n], ahead = memkey.Hash(p.key()), ahead+p.size()
 			s.prefetchCell(hashes[n])
 		}
 		for _, hash := range hashes[:n] {
@@ -282,11 +284,11 @@ func (s *slab) dropPair(where spot, hash uint64, stay survivors) {
 type chainSet [256][256 / 64]uint64
 
 // chainsOf returns the chains that may have keys of the ranges.
-func chainsOf(lists [][]keyRange) *chainSet {
+func chainsOf(lists [][]memkey.Range) *chainSet {
 	set := new(chainSet)
 	for _, list := range lists {
 		for _, r := range list {
-			first, last := bucketOf(r.lower), bucketOf(r.upper)
+			first, last := memkey.Bucket(r.Lower), memkey.Bucket(r.Upper)
 			for kind := first >> 16; kind <= last>>16; kind++ {
 				from := max(first, kind<<16)
 				for id := from; id <= min(last, kind<<16|0xffff, from+255); id++ {
@@ -311,7 +313,7 @@ func (s *slab) removeIf(set *chainSet, matches func(key []byte) bool, pause func
 			}
 			for ; s.holds(where); where = s.at(where).previous() {
 				if key := s.at(where).key(); matches(key) {
-					if i := s.cellOf(where, hashOf(key)); i >= 0 {
+					if i := s.cellOf(where, memkey.Hash(key)); i >= 0 {
 						s.remove(i)
 					}
 				}

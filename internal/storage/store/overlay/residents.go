@@ -1,4 +1,4 @@
-package store
+package overlay
 
 import (
 	"slices"
@@ -8,17 +8,8 @@ import (
 	"github.com/quorddb/quord/internal/base/prefetch"
 	"github.com/quorddb/quord/internal/storage/kv"
 	"github.com/quorddb/quord/internal/storage/store/leaves"
+	"github.com/quorddb/quord/internal/storage/store/memkey"
 )
-
-// A Write puts the short pairs with hashed keys (Config.Hashed) into a leaves.Table instead of a memtable. These residents stay there after
-// their checkpoint, while there is room (budget.go). Pairs that are only read go to the cache of values, like all others.
-//
-// Invariants:
-//
-//   - Residents lie above the memtables. Any other change of a resident key goes to the memtable first, and then removes the key from the
-//     table. So a resident is newer than all that lies beneath it.
-//   - A checkpoint treats a changed resident like any other change: the filter of keys gets the key, and the cache of values loses its old
-//     value. So an eviction has no further steps.
 
 // residents is the table with the state for Writes.
 type residents struct {
@@ -28,41 +19,25 @@ type residents struct {
 	clearing atomic.Bool
 	clearMu  sync.Mutex
 
-	// The scratch of absorb, guarded by Store.applyMu.
+	// The scratch of Apply.
 	rest    []kv.Op
 	leaving [][]byte
 	// passed holds hashes of the keys of the rest.
 	passed map[uint64]bool
 }
 
-// absorbState applies the changes of state of a Write. applyMu is held.
-func (s *Store) absorbState(ops []kv.Op, number uint64) {
-	r := &s.residents
-	covered, clears := r.survey(ops)
-	if !covered && !clears {
-		s.absorbInMemtable(ops, number)
-		return
+// maxScratch is the maximum length of the scratch that is kept for the next Write.
+const maxScratch = 8192
+
+// reset empties the scratch, or drops it if it is large.
+func (r *residents) reset() {
+	if cap(r.rest) > maxScratch || cap(r.leaving) > maxScratch || len(r.passed) > maxScratch {
+		r.rest, r.leaving, r.passed = nil, nil, nil
 	}
-	if clears {
-		r.clearMu.Lock()
-		defer r.clearMu.Unlock()
-		r.clearing.Store(true)
-		defer r.clearing.Store(false)
-	}
-	r.divide(ops, number, !clears) // a memtable knows the order of ranges and keys
-	s.absorbInMemtable(r.rest, number)
-	for _, key := range r.leaving {
-		r.Remove(key)
-	}
-	for i := 0; clears && i < len(ops); i++ {
-		if op := &ops[i]; op.Kind == kv.DeleteRange {
-			r.Clear(op.Key, op.Value, number)
-		}
-	}
-	if r.rest, r.leaving = reuse(r.rest), reuse(r.leaving); len(r.passed) > maxScratch {
-		r.passed = nil
-	}
+	clear(r.rest)
+	clear(r.leaving)
 	clear(r.passed)
+	r.rest, r.leaving = r.rest[:0], r.leaving[:0]
 }
 
 // survey reports whether some operations have keys that may be resident, and whether some delete ranges with such keys.
@@ -92,7 +67,7 @@ func (r *residents) divide(ops []kv.Op, number uint64, mayPut bool) {
 			r.rest = append(r.rest, *op)
 			continue
 		}
-		follows := len(r.passed) > 0 && r.passed[hashOf(op.Key)] // a later change of the key is among the rest, so this one must be, too
+		follows := len(r.passed) > 0 && r.passed[memkey.Hash(op.Key)] // a later change of the key is among the rest, so this one must be, too
 		short := op.Kind == kv.Set && op.Make == nil && !op.Loaded && r.Takes(op.Key, len(op.Value))
 		if mayPut && short && !follows && r.Put(op.Key, op.Value, number, op.New) {
 			continue
@@ -111,7 +86,7 @@ func (r *residents) divide(ops []kv.Op, number uint64, mayPut bool) {
 		if r.passed == nil {
 			r.passed = make(map[uint64]bool)
 		}
-		r.passed[hashOf(op.Key)] = true
+		r.passed[memkey.Hash(op.Key)] = true
 	}
 	slices.Reverse(r.rest)
 }
@@ -126,11 +101,11 @@ func (r *residents) latest(key []byte, plain func(key, value []byte) bool) (leav
 }
 
 // prefetch is like that of a memtable, for at most kv.MaxPrefetch keys. It appends the keys that are not resident to rest.
-func (r *residents) prefetch(rest []wanted, keys [][]byte) []wanted {
+func (r *residents) prefetch(rest []memkey.Wanted, keys [][]byte) []memkey.Wanted {
 	found := r.Prefetch(keys)
 	for i, key := range keys {
 		if found&(1<<i) == 0 {
-			rest = append(rest, wanted{hashOf(key), bucketOf(key)})
+			rest = append(rest, memkey.Wanted{Hash: memkey.Hash(key), Bucket: memkey.Bucket(key)})
 		}
 	}
 	return rest

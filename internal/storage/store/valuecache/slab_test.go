@@ -1,4 +1,4 @@
-package store
+package valuecache
 
 import (
 	"bytes"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/storage/kv"
+	"github.com/quorddb/quord/internal/storage/store/memkey"
 )
 
 // checkSlab checks that the cells, the counts and the chains of a slab agree.
@@ -28,7 +29,7 @@ func checkSlab(t *testing.T, s *slab) {
 			continue
 		}
 		p := s.at(c.spot)
-		if s.find(p.key(), hashOf(p.key())) != i || !chained[c.spot] {
+		if s.find(p.key(), memkey.Hash(p.key())) != i || !chained[c.spot] {
 			t.Fatalf("%q is not found in its cell or its chain", p.key())
 		}
 		pairs, live = pairs+1, live+p.size()
@@ -41,7 +42,7 @@ func checkSlab(t *testing.T, s *slab) {
 // The cache returns only current values, and never changes one that a reader holds. The numbers of chunks wrap around meanwhile.
 func TestCacheAgreesWithAModel(t *testing.T) {
 	for _, size := range []int64{3000, 20_000, minShardBytes} {
-		c, random := newValueCache(size), rand.New(rand.NewPCG(1, uint64(size)))
+		c, random := New(size), rand.New(rand.NewPCG(1, uint64(size)))
 		c.shards[0].short.first = 1<<16 - 50
 		model, held := map[string]string{}, map[string][]byte{}
 		draw := func() string {
@@ -68,15 +69,15 @@ func TestCacheAgreesWithAModel(t *testing.T) {
 				c.write(setOp(key, model[key]))
 			default:
 				want, exists := model[key]
-				if got, ticket, ok := c.get([]byte(key)); ok && (!exists || string(got) != want) {
+				if got, ticket, ok := c.Get([]byte(key)); ok && (!exists || string(got) != want) {
 					t.Fatalf("%d bytes, step %d: %q is %.20q, want %.20q", size, step, key, got, want)
 				} else if ok {
 					hits, held[want] = hits+1, got
 				} else if exists {
-					c.insert(ticket, []byte(key), []byte(want))
+					c.Insert(ticket, []byte(key), []byte(want))
 				}
 			}
-			if m := c.metrics(); m.Bytes > m.LimitBytes {
+			if m := c.Metrics(); m.Bytes > m.LimitBytes {
 				t.Fatalf("%d bytes, step %d: the cache takes %d", size, step, m.Bytes)
 			}
 		}
@@ -93,21 +94,21 @@ func TestCacheAgreesWithAModel(t *testing.T) {
 
 // Overwrites leave garbage, and deletions leave nothing else. Neither may keep the memory of a cache that is far from full.
 func TestTheSlabFreesItsGarbage(t *testing.T) {
-	c := newValueCache(64 << 20)
+	c := New(64 << 20)
 	var ops []kv.Op
 	for i := range 50_000 {
 		ops = append(ops, kv.Op{Kind: kv.Set, Key: fmt.Appendf(nil, "key%d", i), Value: make([]byte, 200)})
 	}
 	c.write(ops...)
-	first := c.metrics().Bytes
+	first := c.Metrics().Bytes
 	for range 4 {
 		c.write(ops...)
 	}
-	if m := c.metrics(); m.Entries != len(ops) || m.Bytes > 2*first {
+	if m := c.Metrics(); m.Entries != len(ops) || m.Bytes > 2*first {
 		t.Errorf("%d pairs take %d bytes, at first %d", m.Entries, m.Bytes, first)
 	}
 	c.write(rangeOp("k", "l"))
-	if m := c.metrics(); m.Entries != 0 || m.Bytes != 0 {
+	if m := c.Metrics(); m.Entries != 0 || m.Bytes != 0 {
 		t.Errorf("after the deletion, %d pairs take %d bytes", m.Entries, m.Bytes)
 	}
 }
@@ -118,29 +119,29 @@ func TestADeletedRangeFollowsOnlyItsChains(t *testing.T) {
 	for slot := range 16384 {
 		for _, kind := range []byte("er") {
 			key := []byte{kind, byte(slot >> 8), byte(slot), 'x'}
-			s.add(hashOf(key), key, nil)
+			s.add(memkey.Hash(key), key, nil)
 		}
 	}
 	looked, deleted := 0, []byte("e\x01\x02x")
-	s.removeIf(chainsOf([][]keyRange{{{lower: "e\x01\x02a", upper: "e\x01\x02z"}}}), func(key []byte) bool { return bytes.Equal(key, deleted) }, func() { looked++ })
-	if looked != 16384/256 || s.find(deleted, hashOf(deleted)) >= 0 || s.len != 2*16384-1 {
+	s.removeIf(chainsOf([][]memkey.Range{{{Lower: "e\x01\x02a", Upper: "e\x01\x02z"}}}), func(key []byte) bool { return bytes.Equal(key, deleted) }, func() { looked++ })
+	if looked != 16384/256 || s.find(deleted, memkey.Hash(deleted)) >= 0 || s.len != 2*16384-1 {
 		t.Errorf("the deletion looks at %d pairs, and leaves %d", looked, s.len)
 	}
 }
 
 // When the work turns from long values to short ones, or back, the old ones leave the cache.
 func TestColdValuesYieldToThoseOfAnotherLength(t *testing.T) {
-	c := newValueCache(minShardBytes)
+	c := New(minShardBytes)
 	for phase, length := range []int{2000, 100, 2000} {
-		keys, hits := minShardBytes*7/10/(length+entryCost/4), 0
+		keys, hits := minShardBytes*7/10/(length+EntryCost/4), 0
 		for range 12 {
 			hits = 0
 			for i := range keys {
 				key := fmt.Appendf(nil, "%d:%d", phase, i)
-				if _, ticket, ok := c.get(key); ok {
+				if _, ticket, ok := c.Get(key); ok {
 					hits++
 				} else {
-					c.insert(ticket, key, make([]byte, length))
+					c.Insert(ticket, key, make([]byte, length))
 				}
 			}
 		}

@@ -1,14 +1,14 @@
-package store
+package overlay
 
 import (
 	"bytes"
 	"strings"
 	"sync"
 	"sync/atomic"
-	"unsafe"
 
 	"github.com/quorddb/quord/internal/base/prefetch"
 	"github.com/quorddb/quord/internal/storage/kv"
+	"github.com/quorddb/quord/internal/storage/store/memkey"
 )
 
 // memtable holds changes of state that are in the journal but not yet in Pebble, which has memtables of its own. It
@@ -36,20 +36,20 @@ type memtable struct {
 	bytes           atomic.Int64
 	// If there are runs, the memtable has nothing else, and never changes.
 	runs     runs
-	captured bool // by a checkpoint. Guarded by Store.applyMu.
-	loaded   load // guarded by Store.applyMu until captured is set
+	captured bool // by a checkpoint. Only the writer uses it.
+	loaded   Load // only the writer uses it until captured is set
 }
 
 const (
 	memtableShards = 64
-	// itemCost is the estimated memory of a change in addition to its key and value, in bytes.
-	itemCost = 150
+	// ItemCost is the estimated memory of a change in addition to its key and value, in bytes.
+	ItemCost = 150
 )
 
 type memtableShard struct {
 	mu sync.RWMutex
 	// All below is guarded by mu.
-	items hashTable[item]
+	items memkey.Table[item]
 	// Invariant: each item is in its bucket, no bucket is empty, and memtable.used has exactly the buckets of all shards.
 	buckets map[uint32]*bucket
 	// forgot is the number of the last Write that has made the shard forget a key.
@@ -92,7 +92,7 @@ func (i *item) at(number uint64) *item {
 
 // find returns the item of a key with its hash, or nil. The caller holds mu.
 func (s *memtableShard) find(key []byte, hash uint64) *item {
-	return s.items.find(hash, func(it *item) bool {
+	return s.items.Find(hash, func(it *item) bool {
 		prefetch.Bytes(it.value) // the caller is about to read it
 		return it.key == string(key)
 	})
@@ -100,18 +100,6 @@ func (s *memtableShard) find(key []byte, hash uint64) *item {
 
 // now is the number to read the latest state with.
 const now = ^uint64(0)
-
-// bucketOf returns the bucket of a key. Buckets have the order of their keys.
-func bucketOf[T []byte | string](key T) uint32 {
-	var id uint32
-	for i := range 3 {
-		id <<= 8
-		if i < len(key) {
-			id |= uint32(key[i])
-		}
-	}
-	return id
-}
 
 func (l *memtable) shard(bucket uint32) *memtableShard { return &l.shards[bucket%memtableShards] }
 
@@ -134,9 +122,9 @@ func (l *memtable) get(key []byte, number uint64) (value []byte, ok bool) {
 // find returns the latest change of key up to the Write with this number, and the number of its Write. If there is none, ok is false and
 // write is memtableShard.forgot. It ignores runs and deleted ranges.
 func (l *memtable) find(key []byte, number uint64) (value []byte, write uint64, ok bool) {
-	s := l.shard(bucketOf(key))
+	s := l.shard(memkey.Bucket(key))
 	s.mu.RLock()
-	it := s.find(key, hashOf(key)).at(number)
+	it := s.find(key, memkey.Hash(key)).at(number)
 	if it == nil {
 		write = s.forgot
 		s.mu.RUnlock()
@@ -197,7 +185,7 @@ func (l *memtable) apply(ops []kv.Op, write, snapshot uint64) {
 		case op.Kind == kv.DeleteRange:
 			l.deleteRange(op.Key, op.Value, write, snapshot)
 			if bytes.Compare(op.Key, op.Value) < 0 {
-				later.add(keyRange{string(op.Key), string(op.Value), write}, 0)
+				later.add(memkey.Range{Lower: string(op.Key), Upper: string(op.Value), Write: write}, 0)
 			}
 		case later.covers(op.Key, write):
 		case op.Kind == kv.Delete:
@@ -218,8 +206,8 @@ func (l *memtable) apply(ops []kv.Op, write, snapshot uint64) {
 
 // forget removes a deleted key that nothing below the memtable has, unless a snapshot needs its old value.
 func (l *memtable) forget(key []byte, write uint64) {
-	id := bucketOf(key)
-	s, hash := l.shard(id), hashOf(key)
+	id := memkey.Bucket(key)
+	s, hash := l.shard(id), memkey.Hash(key)
 	s.mu.RLock()
 	it := s.find(key, hash)
 	needed := it == nil || !it.fresh || it.value != nil || it.older != nil
@@ -231,13 +219,13 @@ func (l *memtable) forget(key []byte, write uint64) {
 	defer s.mu.Unlock()
 	l.remove(id, hash, it)
 	s.forgot = write
-	l.bytes.Add(-int64(len(key)) - itemCost)
+	l.bytes.Add(-int64(len(key)) - ItemCost)
 }
 
 // remove removes an item from its shard, whose lock the caller holds.
 func (l *memtable) remove(id uint32, hash uint64, it *item) {
 	s := l.shard(id)
-	s.items.remove(hash, it)
+	s.items.Remove(hash, it)
 	b := s.buckets[id]
 	if b.remove(it); b.len() == 0 {
 		delete(s.buckets, id)
@@ -246,10 +234,10 @@ func (l *memtable) remove(id uint32, hash uint64, it *item) {
 }
 
 func (l *memtable) set(op *kv.Op, value []byte, write, snapshot uint64) {
-	key := unsafe.String(unsafe.SliceData(op.Key), len(op.Key)) // the store owns it, and it does not change any more
-	id, hash := bucketOf(key), hashOf(op.Key)
+	key := memkey.String(op.Key) // the store owns it, and it does not change any more
+	id, hash := memkey.Bucket(key), memkey.Hash(op.Key)
 	s := l.shard(id)
-	it := s.items.find(hash, func(it *item) bool { return it.key == key })
+	it := s.items.Find(hash, func(it *item) bool { return it.key == key })
 	grown, full, recipe := int64(0), false, op.Make != nil
 	s.mu.Lock()
 	if recipe {
@@ -261,7 +249,7 @@ func (l *memtable) set(op *kv.Op, value []byte, write, snapshot uint64) {
 			s.buckets = make(map[uint32]*bucket)
 		}
 		it = &item{key: key, value: value, write: write, born: uint32(write), fresh: op.New, recipe: recipe}
-		s.items.add(hash, it)
+		s.items.Add(hash, it)
 		b := s.buckets[id]
 		if b == nil {
 			b = new(bucket)
@@ -269,7 +257,7 @@ func (l *memtable) set(op *kv.Op, value []byte, write, snapshot uint64) {
 			l.used.add(id)
 		}
 		b.add(it)
-		grown, full = int64(len(key))+it.size()+itemCost, len(b.unsorted) >= maxUnsorted
+		grown, full = int64(len(key))+it.size()+ItemCost, len(b.unsorted) >= maxUnsorted
 	case it.write != write:
 		it.key, grown = key, it.change(value, recipe, write, snapshot)
 	case it.born == uint32(write):
@@ -303,7 +291,7 @@ func (i *item) name() string {
 func (i *item) change(value []byte, recipe bool, write, snapshot uint64) int64 {
 	grown := -i.size()
 	if older := i.older; i.write <= snapshot {
-		i.older, grown = &item{value: i.value, recipe: i.recipe, write: i.write, older: older}, itemCost
+		i.older, grown = &item{value: i.value, recipe: i.recipe, write: i.write, older: older}, ItemCost
 	} else if snapshot == 0 {
 		i.older = nil
 	}
@@ -318,7 +306,7 @@ func (l *memtable) deleteRange(lower, upper []byte, write, snapshot uint64) {
 		return
 	}
 	l.lastRangeDelete.Store(write)
-	l.bytes.Add(l.tombstones.add(keyRange{string(lower), string(upper), write}, snapshot))
+	l.bytes.Add(l.tombstones.add(memkey.Range{Lower: string(lower), Upper: string(upper), Write: write}, snapshot))
 	var gone []*item
 	first, last := bucketRange(lower, upper)
 	l.buckets(first, last, func(s *memtableShard, id uint32) {
@@ -336,13 +324,13 @@ func (l *memtable) deleteRange(lower, upper []byte, write, snapshot uint64) {
 				l.bytes.Add(it.change(nil, false, write, snapshot))
 			default:
 				gone = append(gone, it)
-				l.bytes.Add(-int64(len(key)) - it.size() - itemCost)
+				l.bytes.Add(-int64(len(key)) - it.size() - ItemCost)
 				it.recipe = false // a reader that is making the value must not count it
 			}
 			return true
 		})
 		for _, it := range gone {
-			l.remove(id, hashOf(bytesOf(it.key)), it)
+			l.remove(id, memkey.Hash(memkey.Bytes(it.key)), it)
 		}
 	})
 }
@@ -359,7 +347,7 @@ const (
 func (l *memtable) crowded(ops []kv.Op) bool {
 	n := 0
 	for i := range ops {
-		if op := &ops[i]; op.Kind == kv.DeleteRange && bytes.Compare(op.Key, op.Value) < 0 && l.bytes.Load() > maxRemoved*itemCost {
+		if op := &ops[i]; op.Kind == kv.DeleteRange && bytes.Compare(op.Key, op.Value) < 0 && l.bytes.Load() > maxRemoved*ItemCost {
 			first, last := bucketRange(op.Key, op.Value)
 			l.buckets(first, last, func(s *memtableShard, id uint32) {
 				s.mu.RLock()
@@ -374,9 +362,9 @@ func (l *memtable) crowded(ops []kv.Op) bool {
 // bucketRange returns the first and the last bucket that may have keys in [lower, upper). An empty upper means no bound.
 func bucketRange(lower, upper []byte) (first, last uint32) {
 	if len(upper) == 0 {
-		return bucketOf(lower), ^uint32(0)
+		return memkey.Bucket(lower), ^uint32(0)
 	}
-	return bucketOf(lower), bucketOf(upper)
+	return memkey.Bucket(lower), memkey.Bucket(upper)
 }
 
 // buckets calls fn for each bucket from first to last, in ascending order.
@@ -389,7 +377,7 @@ func (l *memtable) len() (n int64) {
 	for i := range l.shards {
 		s := &l.shards[i]
 		s.mu.RLock()
-		n += int64(s.items.len)
+		n += int64(s.items.Len())
 		s.mu.RUnlock()
 	}
 	return n

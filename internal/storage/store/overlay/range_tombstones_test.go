@@ -1,10 +1,11 @@
-package store
+package overlay
 
 import (
 	"fmt"
 	"testing"
 
 	"github.com/quorddb/quord/internal/storage/kv"
+	"github.com/quorddb/quord/internal/storage/store/memkey"
 	"pgregory.net/rapid"
 )
 
@@ -22,12 +23,12 @@ func TestClearedRangesDoNotAddUp(t *testing.T) {
 	if n := l.tombstones.spans.Len(); n != 1000 {
 		t.Errorf("%d ranges are remembered, want 1000", n)
 	}
-	c := (&overlay{tables: memtables{l}, number: now}).between(ascending, []byte("0500"), []byte("0502"))
+	c := (&View{tables: memtables{l}, number: now}).Between(memkey.Ascending, []byte("0500"), []byte("0502"))
 	if n := len(c.cursors[0].ranges); n != 2 {
 		t.Errorf("a scan looks at %d ranges, want 2", n)
 	}
 	for at, want := range map[string]bool{"0500": true, "0501x": true, "0502": false} {
-		if c.hides([]byte(at)) != want {
+		if c.Hides([]byte(at)) != want {
 			t.Errorf("key %s is hidden: %t", at, !want)
 		}
 	}
@@ -43,7 +44,7 @@ func TestClearedRangesDoNotAddUp(t *testing.T) {
 func TestClearedRangesModel(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		var c rangeTombstones
-		var all []keyRange
+		var all []memkey.Range
 		var snapshots []uint64
 		var bytes int64
 		bound := func() string { return rapid.StringOfN(rapid.RuneFrom([]rune("abc")), 0, 3, -1).Draw(rt, "bound") }
@@ -57,8 +58,8 @@ func TestClearedRangesModel(t *testing.T) {
 					snapshots = append(snapshots[:i], snapshots[i+1:]...)
 				}
 			default:
-				r := keyRange{lower: bound(), upper: bound(), write: write}
-				if r.lower >= r.upper {
+				r := memkey.Range{Lower: bound(), Upper: bound(), Write: write}
+				if r.Lower >= r.Upper {
 					continue
 				}
 				newest := uint64(0)
@@ -77,30 +78,30 @@ func TestClearedRangesModel(t *testing.T) {
 }
 
 // compareCleared compares the results for single keys and for a range, at one version.
-func compareCleared(rt *rapid.T, c *rangeTombstones, all []keyRange, number uint64) {
+func compareCleared(rt *rapid.T, c *rangeTombstones, all []memkey.Range, number uint64) {
 	ranges := c.between("ab", "bc", true, number)
 	for _, key := range []string{"", "a", "aa", "aab", "ab", "abb", "ac", "b", "ba", "bab", "bb", "bbc", "bc", "bcc", "c", "cb", "ccc"} {
 		want := false
 		for _, r := range all {
-			want = want || r.write <= number && key >= r.lower && key < r.upper
+			want = want || r.Write <= number && key >= r.Lower && key < r.Upper
 		}
 		if got := c.covers([]byte(key), number); got != want {
 			rt.Fatalf("%q as of %d: cleared %t, want %t", key, number, got, want)
 		}
-		if key >= "ab" && key < "bc" && within(ranges, key) != want {
+		if key >= "ab" && key < "bc" && memkey.Within(ranges, key) != want {
 			rt.Fatalf("%q as of %d, in a range: cleared %t, want %t", key, number, !want, want)
 		}
 	}
 }
 
 func checkSpans(rt *rapid.T, c *rangeTombstones, bytes int64) {
-	before := keyRange{write: now}
+	before := memkey.Range{Write: now}
 	c.spans.Scan(func(lower string, s span) bool {
-		r := keyRange{lower, s.upper, s.write}
-		if r.lower >= r.upper || r.lower < before.upper {
+		r := memkey.Range{Lower: lower, Upper: s.upper, Write: s.write}
+		if r.Lower >= r.Upper || r.Lower < before.Upper {
 			rt.Fatalf("%v stands after %v", r, before)
 		}
-		bytes -= r.cost()
+		bytes -= rangeCost(r.Lower, r.Upper)
 		before = r
 		return true
 	})

@@ -1,4 +1,4 @@
-package store
+package overlay
 
 import (
 	"math/bits"
@@ -12,7 +12,7 @@ type bucketSet [256]atomic.Pointer[bucketBits] // by the first byte of the keys
 
 type bucketBits [1 << 16 / 64]atomic.Uint64
 
-// lastBucket is the highest result of bucketOf.
+// lastBucket is the highest result of memkey.Bucket.
 const lastBucket = 1<<24 - 1
 
 func (s *bucketSet) add(id uint32) {

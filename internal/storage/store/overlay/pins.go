@@ -1,12 +1,12 @@
-package store
+package overlay
 
 import (
 	"sync"
 	"sync/atomic"
 )
 
-// pins counts the versions that scans and snapshots read. Memtables keep the values that a pinned version needs.
-// Versions are pinned under applyMu, so no Write is partly applied.
+// pins counts the versions that the open Views show. Memtables keep the values that a pinned version needs.
+// Versions are pinned between two Writes, so none is partly applied.
 type pins struct {
 	// newest is the newest pinned version, or 0 if there is none.
 	newest atomic.Uint64

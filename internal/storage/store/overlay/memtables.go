@@ -1,11 +1,11 @@
-package store
+package overlay
 
 import (
 	"slices"
-	"unsafe"
 
 	"github.com/quorddb/quord/internal/base/prefetch"
 	"github.com/quorddb/quord/internal/storage/store/leaves"
+	"github.com/quorddb/quord/internal/storage/store/memkey"
 )
 
 // memtables is the list of memtables above Pebble, newest first. The list is immutable; changes replace it.
@@ -32,32 +32,26 @@ func (ls memtables) getAt(version uint64, key []byte) (value []byte, ok bool, er
 	return nil, false, nil
 }
 
-// changes iterates over the changed keys of all memtables in a range, in order.
-type changes struct {
-	direction direction
+// Changes iterates over the changed keys of all memtables in a range, in order.
+type Changes struct {
+	direction memkey.Direction
 	cursors   []cursor // one for each layer, newest first
-	omit      omission // of the scan that they belong to
 }
 
-// deletedBetween is like overlay.between in ascending order, with the deleted ranges alone.
-func (ls memtables) deletedBetween(lower, upper []byte, number uint64) *changes {
-	c := &changes{direction: ascending, cursors: make([]cursor, len(ls))}
-	for i, l := range ls {
-		c.cursors[i].ranges = l.tombstones.between(string(lower), string(upper), len(upper) > 0, number)
-	}
-	return c
-}
+// MaxHidden is the number of deleted keys after which a scan looks for the end of the deleted range. That takes longer than a few
+// steps, but the range of a deleted collection may have millions of keys.
+const MaxHidden = 16
 
-// next returns the next changed key and its value, or nil as value if the key was deleted.
-func (c *changes) next() (key string, value []byte, ok bool) {
+// Next returns the next changed key and its value, or nil as value if the key was deleted.
+func (c *Changes) Next() (key string, value []byte, ok bool) {
 	for passed := 0; ; passed++ {
-		if passed >= maxHidden && c.direction == ascending {
+		if passed >= MaxHidden && c.direction == memkey.Ascending {
 			c.pass(key)
 			passed = 0
 		}
 		from := -1
 		for i := range c.cursors {
-			if cur := &c.cursors[i]; cur.ok && (from < 0 || c.direction.before(cur.key, key)) {
+			if cur := &c.cursors[i]; cur.ok && (from < 0 || c.direction.Before(cur.key, key)) {
 				from, key, value = i, cur.key, cur.value
 			}
 		}
@@ -76,25 +70,25 @@ func (c *changes) next() (key string, value []byte, ok bool) {
 }
 
 // pass moves the cursors past the deleted range that hides key, as far as it hides their keys too.
-func (c *changes) pass(key string) {
+func (c *Changes) pass(key string) {
 	for i := range c.cursors {
-		if r := rangeOf(c.cursors[i].ranges, key); r != nil {
+		if r := memkey.RangeOf(c.cursors[i].ranges, key); r != nil {
 			for j := i + 1; j < len(c.cursors); j++ {
-				c.cursors[j].pass(r.upper)
+				c.cursors[j].pass(r.Upper)
 			}
 			return
 		}
 	}
 }
 
-// hides reports whether a DeleteRange deleted a key that no memtable has changed since.
-func (c *changes) hides(key []byte) bool { return hidden(c.cursors, string(key)) }
+// Hides reports whether a DeleteRange deleted a key that no memtable has changed since.
+func (c *Changes) Hides(key []byte) bool { return hidden(c.cursors, string(key)) }
 
-// hiddenUntil returns the upper bound of a deleted range that hides key in Pebble. ok is false if there is none.
-func (c *changes) hiddenUntil(key []byte) (upper string, ok bool) {
+// HiddenUntil returns the upper bound of a deleted range that hides key in Pebble. ok is false if there is none.
+func (c *Changes) HiddenUntil(key []byte) (upper string, ok bool) {
 	for i := range c.cursors {
-		if r := rangeOf(c.cursors[i].ranges, string(key)); r != nil {
-			return r.upper, true
+		if r := memkey.RangeOf(c.cursors[i].ranges, string(key)); r != nil {
+			return r.Upper, true
 		}
 	}
 	return "", false
@@ -103,7 +97,7 @@ func (c *changes) hiddenUntil(key []byte) (upper string, ok bool) {
 // hidden reports whether one of the cursors' memtables deletes a range that contains key.
 func hidden(newer []cursor, key string) bool {
 	for i := range newer {
-		if within(newer[i].ranges, key) {
+		if memkey.Within(newer[i].ranges, key) {
 			return true
 		}
 	}
@@ -122,13 +116,13 @@ func (ls memtables) bytes() (n int64) {
 func (ls memtables) batchBytes() int64 {
 	n := ls.bytes()
 	for _, l := range ls {
-		n -= (itemCost - opOverhead) * l.len()
+		n -= (ItemCost - OpOverhead) * l.len()
 	}
 	return n
 }
 
-// opOverhead is about the size of an operation in a batch without its key and value, in bytes.
-const opOverhead = 10
+// OpOverhead is about the size of an operation in a batch without its key and value, in bytes.
+const OpOverhead = 10
 
 // cursor iterates over the changed keys of one memtable, as of the Write with its number. That Write is pinned, so changes
 // since then do not affect the result: the memtable keeps the older changes, and the cursor skips later ones.
@@ -139,9 +133,9 @@ type cursor struct {
 	key    string
 	value  []byte
 	ok     bool
-	ranges []keyRange
+	ranges []memkey.Range
 
-	direction direction
+	direction memkey.Direction
 	// lower and upper are the bounds of the keys that were not looked at yet. If after is set, lower is not one of them.
 	lower, upper string
 	bounded      bool
@@ -177,11 +171,11 @@ type change struct {
 // and then windowGrowth times as many each time.
 const firstWindow, windowGrowth = memtableShards, 16
 
-func (c *cursor) begin(l *memtable, d direction, lower, upper []byte, number uint64) {
+func (c *cursor) begin(l *memtable, d memkey.Direction, lower, upper []byte, number uint64) {
 	*c = cursor{direction: d, number: number, lower: string(lower), upper: string(upper), bounded: len(upper) > 0, table: l}
 	if l.runs != nil {
 		c.runs = &runCursor{runs: l.runs, index: len(l.runs)}
-		if d == ascending {
+		if d == memkey.Ascending {
 			c.runs.seek(lower)
 		} else if c.bounded {
 			c.runs.seek(upper)
@@ -203,7 +197,7 @@ func (c *cursor) list() {
 	first, last := c.first, c.last
 	c.more = uint64(last-first) >= c.window
 	switch {
-	case c.more && c.direction == ascending:
+	case c.more && c.direction == memkey.Ascending:
 		last = first + uint32(c.window) - 1
 		c.first = last + 1
 	case c.more:
@@ -217,7 +211,7 @@ func (c *cursor) list() {
 		}
 		c.listed = append(c.listed, id)
 	})
-	if c.direction == descending {
+	if c.direction == memkey.Descending {
 		slices.Reverse(c.listed)
 	}
 }
@@ -227,7 +221,7 @@ func (c *cursor) next() {
 	if c.residents != nil {
 		var key []byte
 		key, c.value, c.ok = c.residents.Next()
-		c.key = unsafe.String(unsafe.SliceData(key), len(key)) // it does not change any more
+		c.key = memkey.String(key) // it does not change any more
 		return
 	}
 	if c.runs != nil {
@@ -243,20 +237,20 @@ func (c *cursor) next() {
 	}
 	c.ok, c.key, c.value = true, c.read[0].key, c.read[0].value
 	if makeValue := c.read[0].make; makeValue != nil {
-		c.value = makeValue(bytesOf(c.key), c.value)
+		c.value = makeValue(memkey.Bytes(c.key), c.value)
 	}
 	c.read = c.read[1:]
 }
 
 func (c *cursor) nextOfRuns() {
 	var key []byte
-	if c.direction == ascending {
+	if c.direction == memkey.Ascending {
 		key, c.value, c.ok = c.runs.next(c.number)
 	} else {
 		key, c.value, c.ok = c.runs.previous(c.number)
 	}
-	c.key = unsafe.String(unsafe.SliceData(key), len(key)) // it does not change any more
-	c.ok = c.ok && (c.direction == descending || !c.bounded || c.key < c.upper) && (c.direction == ascending || c.key >= c.lower)
+	c.key = memkey.String(key) // it does not change any more
+	c.ok = c.ok && (c.direction == memkey.Descending || !c.bounded || c.key < c.upper) && (c.direction == memkey.Ascending || c.key >= c.lower)
 }
 
 // pass moves an ascending cursor to the first change whose key is not before key.
@@ -298,7 +292,7 @@ func (c *cursor) fill() {
 	if c.buffer == nil {
 		c.buffer = make([]change, 0, minRead)
 	}
-	c.read, c.inside, c.below = c.buffer[:0], false, !c.bounded || c.bucket < bucketOf(c.upper)
+	c.read, c.inside, c.below = c.buffer[:0], false, !c.bounded || c.bucket < memkey.Bucket(c.upper)
 	s := c.table.shard(c.bucket)
 	s.mu.RLock()
 	if s.waiting(c.bucket) > 0 { // keys that arrive from now on are newer than the cursor
@@ -310,9 +304,9 @@ func (c *cursor) fill() {
 	b := s.buckets[c.bucket]
 	switch {
 	case b == nil || b.sorted == nil:
-	case c.direction == ascending && c.bucket > bucketOf(c.lower):
+	case c.direction == memkey.Ascending && c.bucket > memkey.Bucket(c.lower):
 		b.sorted.Scan(c.visit)
-	case c.direction == ascending:
+	case c.direction == memkey.Ascending:
 		b.sorted.Ascend(c.lower, c.visit)
 	case c.bounded:
 		b.sorted.Descend(c.upper, c.visit)
@@ -331,9 +325,9 @@ func (c *cursor) fill() {
 func (c *cursor) visit(key string, it *item) bool {
 	first := len(c.read) == 0
 	switch {
-	case c.direction == ascending && first && c.after && key == c.lower, c.direction == descending && !c.below && key >= c.upper:
+	case c.direction == memkey.Ascending && first && c.after && key == c.lower, c.direction == memkey.Descending && !c.below && key >= c.upper:
 		return true // the search starts at the bound itself
-	case c.direction == ascending && !c.below && key >= c.upper, c.direction == descending && key < c.lower:
+	case c.direction == memkey.Ascending && !c.below && key >= c.upper, c.direction == memkey.Descending && key < c.lower:
 		return false
 	case len(c.read) == c.limit:
 		c.inside = true
@@ -350,7 +344,7 @@ func (c *cursor) load(s *memtableShard) {
 	if len(noted) == 0 {
 		return
 	}
-	if last := noted[len(noted)-1].item.key; c.direction == ascending {
+	if last := noted[len(noted)-1].item.key; c.direction == memkey.Ascending {
 		c.lower, c.after = last, true
 	} else {
 		c.upper, c.bounded = last, true
@@ -368,4 +362,13 @@ func (c *cursor) load(s *memtableShard) {
 		}
 		c.read = append(c.read, next)
 	}
+}
+
+// DeletedRanges returns the deleted ranges of each memtable. The caller has not called Next yet.
+func (c *Changes) DeletedRanges() [][]memkey.Range {
+	deleted := make([][]memkey.Range, len(c.cursors))
+	for i := range c.cursors {
+		deleted[i] = c.cursors[i].ranges
+	}
+	return deleted
 }

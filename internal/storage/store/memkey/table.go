@@ -1,21 +1,14 @@
-package store
+package memkey
 
 import (
-	"hash/maphash"
 	"math/bits"
 
 	"github.com/quorddb/quord/internal/base/prefetch"
 )
 
-// keySeed is random, so that clients cannot choose keys that collide.
-var keySeed = maphash.MakeSeed()
-
-// hashOf returns the hash of a key for all tables and filters in memory.
-func hashOf(key []byte) uint64 { return maphash.Bytes(keySeed, key) }
-
-// hashTable finds entries by the hashes of their keys, with linear probing. Unlike in a Go map, the place of an entry follows from its
+// Table finds entries by the hashes of their keys, with linear probing. Unlike in a Go map, the place of an entry follows from its
 // hash alone, so it can be prefetched, and a search reads no entry with another hash. The zero value is empty.
-type hashTable[T any] struct {
+type Table[T any] struct {
 	// Invariant: the number of cells is 0 or a power of two, a quarter of them is free, and no cell is free between the home of an entry
 	// and its place.
 	cells []cell[T]
@@ -29,16 +22,19 @@ type cell[T any] struct {
 
 const minCells = 8
 
+// Len returns the number of entries.
+func (t *Table[T]) Len() int { return t.len }
+
 // home returns the first place for a hash. It follows from the highest bits, so grow reads and writes its cells in order.
-func (t *hashTable[T]) home(hash uint64) int {
+func (t *Table[T]) home(hash uint64) int {
 	place, _ := bits.Mul64(hash, uint64(len(t.cells)))
 	return int(place)
 }
 
-func (t *hashTable[T]) after(i int) int { return (i + 1) & (len(t.cells) - 1) }
+func (t *Table[T]) after(i int) int { return (i + 1) & (len(t.cells) - 1) }
 
-// find returns the first entry with this hash that matches, or nil. If matches is nil, every entry does.
-func (t *hashTable[T]) find(hash uint64, matches func(*T) bool) *T {
+// Find returns the first entry with this hash that matches, or nil. If matches is nil, every entry does.
+func (t *Table[T]) Find(hash uint64, matches func(*T) bool) *T {
 	if t.len == 0 {
 		return nil
 	}
@@ -49,15 +45,15 @@ func (t *hashTable[T]) find(hash uint64, matches func(*T) bool) *T {
 	}
 }
 
-// prefetch prefetches the cell at which find begins.
-func (t *hashTable[T]) prefetch(hash uint64) {
+// Prefetch prefetches the cell at which Find begins.
+func (t *Table[T]) Prefetch(hash uint64) {
 	if t.len > 0 {
 		prefetch.Value(&t.cells[t.home(hash)])
 	}
 }
 
-// add adds an entry that the table does not have.
-func (t *hashTable[T]) add(hash uint64, entry *T) {
+// Add adds an entry that the table does not have.
+func (t *Table[T]) Add(hash uint64, entry *T) {
 	t.len++
 	if 4*t.len > 3*len(t.cells) {
 		t.grow()
@@ -65,7 +61,7 @@ func (t *hashTable[T]) add(hash uint64, entry *T) {
 	t.place(cell[T]{hash, entry})
 }
 
-func (t *hashTable[T]) grow() {
+func (t *Table[T]) grow() {
 	old := t.cells
 	t.cells = make([]cell[T], max(2*len(old), minCells))
 	for _, c := range old {
@@ -75,7 +71,7 @@ func (t *hashTable[T]) grow() {
 	}
 }
 
-func (t *hashTable[T]) place(c cell[T]) {
+func (t *Table[T]) place(c cell[T]) {
 	i := t.home(c.hash)
 	for t.cells[i].entry != nil {
 		i = t.after(i)
@@ -83,8 +79,8 @@ func (t *hashTable[T]) place(c cell[T]) {
 	t.cells[i] = c
 }
 
-// remove removes an entry that the table has. Later entries move into the gap, unless their home is behind it.
-func (t *hashTable[T]) remove(hash uint64, entry *T) {
+// Remove removes an entry that the table has. Later entries move into the gap, unless their home is behind it.
+func (t *Table[T]) Remove(hash uint64, entry *T) {
 	gap, mask := t.home(hash), len(t.cells)-1
 	for t.cells[gap].entry != entry {
 		gap = t.after(gap)

@@ -1,59 +1,19 @@
 package store
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"runtime"
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
-// While a DeleteRange is being applied, a read at the version before it never shows a key as deleted: the next read at
-// that version could still show another key of the range.
-func TestRangeIsNotSeenEarly(t *testing.T) {
-	for end := time.Now().Add(200 * time.Millisecond); time.Now().Before(end); {
-		l := new(memtable)
-		done := make(chan struct{})
-		go func() {
-			defer close(done)
-			l.apply([]kv.Op{{Kind: kv.DeleteRange, Key: []byte("a"), Value: []byte("b")}}, 2, 0)
-		}()
-		for {
-			_, ok, err := l.getAt(1, []byte("ab"))
-			if ok {
-				t.Fatal("a read as of write 1 shows the deletion of write 2")
-			}
-			if err != nil {
-				break
-			}
-		}
-		<-done
-	}
-}
-
-// A Write may set very many keys and delete ranges after them, as when a node puts a snapshot into its place. The time must not
-// grow with the square of their number: all tablets of the node wait meanwhile.
-func TestManyKeysBeforeARange(t *testing.T) {
-	const keys = 300_000
-	var ops []kv.Op
-	for i := range keys {
-		ops = append(ops, kv.Op{Kind: kv.Set, Key: fmt.Appendf(nil, "%c%d", 'a'+i%3, i), Value: []byte("v")})
-	}
-	ops = append(ops, kv.Op{Kind: kv.DeleteRange, Key: []byte("b"), Value: []byte("c")})
-	l := new(memtable)
-	l.apply(ops, 1, 0)
-	for i := range ops[:keys] {
-		value, ok := l.get(ops[i].Key, now)
-		if !ok || (value == nil) != (i%3 == 1) {
-			t.Fatalf("key %s has the value %q, known: %v", ops[i].Key, value, ok)
-		}
-	}
+func setOp(key, value string) kv.Op {
+	return kv.Op{Kind: kv.Set, Key: []byte(key), Value: []byte(value)}
 }
 
 // A large collection is deleted soon after its creation. All clients of the node wait for the Write, so it must not remove the
@@ -72,16 +32,15 @@ func TestALargeRangeIsHidden(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	const keys = 2 * maxRemoved
+	const keys = 2 * 16384 // more than a memtable removes one by one
 	var ops []kv.Op
 	for i := range keys { // not in their order, because a run is never changed
 		ops = append(ops, kv.Op{Kind: kv.Set, Key: fmt.Appendf(nil, "a%06d", keys-1-i), Value: []byte("v")})
 	}
 	apply(ops...)
-	before := (*s.memtables.Load())[0]
-	size := before.bytes.Load()
+	size := s.above.Bytes()
 	apply(kv.Op{Kind: kv.DeleteRange, Key: []byte("a"), Value: []byte("b")}, kv.Op{Kind: kv.Set, Key: []byte("a000007"), Value: []byte("new")})
-	if before.bytes.Load() != size {
+	if s.above.Bytes() < size {
 		t.Error("the elements were removed one by one")
 	}
 	for _, when := range []string{"at once", "after a start", "after a checkpoint"} {
@@ -128,7 +87,7 @@ func TestMemoryTriggersCheckpoints(t *testing.T) {
 		t.Fatal(err)
 	}
 	if s.backlog.Load() >= s.cfg.CheckpointBytes || !s.checkpointDue(1) {
-		t.Fatalf("%d bytes in memory and %d in the journal trigger no checkpoint", s.memtables.Load().bytes(), s.backlog.Load())
+		t.Fatalf("%d bytes in memory and %d in the journal trigger no checkpoint", s.above.Bytes(), s.backlog.Load())
 	}
 	s.throttle()
 	k := &s.checkpointer
@@ -136,35 +95,6 @@ func TestMemoryTriggersCheckpoints(t *testing.T) {
 	defer k.mu.Unlock()
 	for s.checkpointDue(1) {
 		k.ended.Wait()
-	}
-}
-
-// A new key waits outside its bucket. Scans and deleted ranges must find it all the same, and must not have to sort many at once.
-func TestKeysThatWaitForTheirBucketAreFound(t *testing.T) {
-	WithoutResidents(t)
-	const keys = 2*maxUnsorted + 100
-	s, write := openForDeletions(t)
-	fill := func(prefix string) {
-		var ops []kv.Op
-		for i := range keys {
-			ops = append(ops, setOp(fmt.Sprint(prefix, keys-i), "v"))
-		}
-		write(ops...)
-		if n := (*s.memtables.Load())[0].shard(bucketOf(prefix)).waiting(bucketOf(prefix)); n != 100 {
-			t.Fatalf("%d keys wait for their bucket, want 100", n)
-		}
-	}
-	fill("aaa")
-	found := 0
-	if err := s.Scan(nil, nil, func(_, _ []byte) bool { found++; return true }); err != nil || found != keys {
-		t.Errorf("a scan finds %d of %d keys: %v", found, keys, err)
-	}
-	fill("bbb")
-	write(kv.Op{Kind: kv.DeleteRange, Key: []byte("b"), Value: []byte("c")})
-	for i := range keys {
-		if _, err := s.Get(fmt.Append(nil, "bbb", keys-i)); !errors.Is(err, kv.ErrNotFound) {
-			t.Fatalf("a key has survived the deletion of its range: %v", err)
-		}
 	}
 }
 
@@ -209,39 +139,6 @@ func TestReadersSortAndPrefetchBesideWrites(t *testing.T) {
 	readers.Wait()
 }
 
-// Reads, snapshots, checkpoints and the journal get the value of a recipe, never the recipe. Its room counts as memory,
-// and only the first read pays for it.
-func TestARecipeStaysInTheMemtable(t *testing.T) {
-	key, made := []byte("key"), 0
-	recipe := func(text string) []kv.Op {
-		makeValue := func(_, recipe []byte) []byte { made++; return bytes.ToUpper(recipe) }
-		return []kv.Op{{Kind: kv.Set, Key: key, Value: append(make([]byte, 0, 1000), text...), Make: makeValue}}
-	}
-	l := new(memtable)
-	l.apply(recipe("old"), 1, 0)
-	l.apply(recipe("new"), 2, 1)
-	if made > 0 || l.bytes.Load() < 2000 {
-		t.Errorf("two recipes count %d bytes, and were made %d times", l.bytes.Load(), made)
-	}
-	for number, want := range map[uint64]string{1: "OLD", now: "NEW"} {
-		if _, value, _ := (&overlay{tables: memtables{l}, number: number}).between(ascending, nil, nil).next(); string(value) != want {
-			t.Errorf("a scan shows %q, want %q", value, want)
-		}
-		made = 0
-		for range 2 {
-			if value, _ := l.get(key, number); string(value) != want || made != 1 {
-				t.Errorf("a read shows %q after %d calls, want %q", value, made, want)
-			}
-		}
-	}
-	if want := int64(len("keyOLDNEW") + 2*itemCost); l.bytes.Load() != want {
-		t.Errorf("the values count %d bytes, want %d", l.bytes.Load(), want)
-	}
-	if record := appendWrite(nil, &kv.Write{State: recipe("new")}); !bytes.HasSuffix(record, []byte("NEW")) {
-		t.Errorf("the journal gets %q", record)
-	}
-}
-
 // A leader keeps its log for a follower that lags, and a checkpoint copies all of it. So these entries count as memory until they are gone.
 func TestLogEntriesCountAsMemory(t *testing.T) {
 	s, err := Open(Config{Dir: "data", FS: vfs.NewMem(), CheckpointBytes: 1 << 20, ChangesBytes: 64 << 10})
@@ -271,4 +168,31 @@ func TestLogEntriesCountAsMemory(t *testing.T) {
 	if err := s.checkpointNow(); err != nil || s.entryBytes.Load() != 0 {
 		t.Errorf("%d bytes count after a checkpoint (%v)", s.entryBytes.Load(), err)
 	}
+}
+
+// The scrub of a busy store reads the keys in Pebble with their latest values, and leaves out the new keys, which it would have to sort.
+func TestScanOldLeavesOutNewKeys(t *testing.T) {
+	WithoutResidents(t)
+	s, write := openForDeletions(t)
+	set := func(key, value string) kv.Op { return kv.Op{Kind: kv.Set, Key: []byte(key), Value: []byte(value)} }
+	write(set("aaa", "old"), set("bbb", "old"), set("ccc", "old"), set("ddd", "old"), set("fff", "old"))
+	if err := s.checkpointNow(); err != nil {
+		t.Fatal(err)
+	}
+	write(kv.Op{Kind: kv.DeleteRange, Key: []byte("d"), Value: []byte("e")}, kv.Op{Kind: kv.Delete, Key: []byte("ccc")})
+	write(set("bbb", "new"), set("eee", "new"))
+	wantScan := func(want string) {
+		t.Helper()
+		got := ""
+		err := s.ScanOld(nil, nil, func(key, value []byte) bool {
+			got += fmt.Sprintf("%s=%s ", key, value)
+			return true
+		})
+		if err != nil || got != want {
+			t.Errorf("the scan gives %q and %v, want %q", got, err, want)
+		}
+	}
+	wantScan("aaa=old bbb=new fff=old ")
+	s.activity.since = s.activity.since.Add(-calmAfter)
+	wantScan("aaa=old bbb=new eee=new fff=old ")
 }

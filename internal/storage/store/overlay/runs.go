@@ -1,4 +1,4 @@
-package store
+package overlay
 
 import (
 	"bytes"
@@ -7,6 +7,7 @@ import (
 	"unsafe"
 
 	"github.com/quorddb/quord/internal/storage/kv"
+	"github.com/quorddb/quord/internal/storage/store/memkey"
 )
 
 // runs is the content of a memtable that never changes: long runs of pairs, such as the elements of large collections that were made by
@@ -36,7 +37,7 @@ const (
 	chunkBits = 18
 	chunkSize = 1 << chunkBits
 	// maxPair is the maximum length of a key and its value in a run.
-	maxPair = 256
+	maxPair = memkey.MaxPacked
 )
 
 // defaultMinRun is the minimum number of pairs in a run.
@@ -75,7 +76,7 @@ func newRun(ops []kv.Op, write uint64) *run {
 }
 
 func (r *run) start(key []byte) int {
-	return int(hashOf(key) & uint64(len(r.slots)-1))
+	return int(memkey.Hash(key) & uint64(len(r.slots)-1))
 }
 
 // at returns the pair at a position.
@@ -155,13 +156,13 @@ func (rs runs) with(r *run) runs {
 
 // absorbRun makes the longest run among the operations of a Write visible, and returns the others. It does nothing if the run is short, or
 // if there is another change of one of its keys that could hide it, or that hides it.
-func (s *Store) absorbRun(ops []kv.Op, number uint64) (others []kv.Op) {
-	if len(ops) < s.minRun {
+func (o *Overlay) absorbRun(ops []kv.Op, number uint64) (others []kv.Op) {
+	if len(ops) < o.minRun {
 		return ops
 	}
 	from, to := longestRun(ops)
-	tables := *s.memtables.Load()
-	if to-from < s.minRun || tables[0].touches(ops[from].Key, ops[to-1].Key) {
+	tables := *o.memtables.Load()
+	if to-from < o.minRun || tables[0].touches(ops[from].Key, ops[to-1].Key) {
 		return ops
 	}
 	next, below := &memtable{}, tables[1:]
@@ -180,7 +181,7 @@ func (s *Store) absorbRun(ops []kv.Op, number uint64) (others []kv.Op) {
 		next.bytes.Add(r.bytes())
 	}
 	all := append(memtables{tables[0], next}, below...)
-	s.memtables.Store(&all)
+	o.memtables.Store(&all)
 	return others
 }
 
@@ -192,7 +193,7 @@ func longestRun(ops []kv.Op) (from, to int) {
 			start = i + 1
 			continue
 		}
-		if i > start && (bytes.Compare(ops[i-1].Key, op.Key) >= 0 || bucketOf(ops[i-1].Key) != bucketOf(op.Key)) {
+		if i > start && (bytes.Compare(ops[i-1].Key, op.Key) >= 0 || memkey.Bucket(ops[i-1].Key) != memkey.Bucket(op.Key)) {
 			start = i
 		}
 		if i+1-start > to-from {
@@ -207,7 +208,7 @@ func (l *memtable) touches(first, last []byte) (found bool) {
 	if len(l.tombstones.between(string(first), string(last)+"\x00", true, now)) > 0 {
 		return true
 	}
-	id := bucketOf(first)
+	id := memkey.Bucket(first)
 	s := l.shard(id)
 	s.sort(id) // afterwards, no other goroutine changes the bucket
 	if b := s.buckets[id]; b != nil {

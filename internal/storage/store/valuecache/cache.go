@@ -1,4 +1,4 @@
-package store
+package valuecache
 
 import (
 	"bytes"
@@ -12,37 +12,11 @@ import (
 	"weak"
 
 	"github.com/quorddb/quord/internal/base/prefetch"
+	"github.com/quorddb/quord/internal/storage/store/memkey"
 )
 
-// valueCache is a cache of state values in memory, in front of Pebble. A hit costs a hash and a short lock, and no
-// allocation.
-//
-// The cache must not return a value older than one that was visible before the read began. This follows from:
-//
-// Invariant: the cache holds the value that Pebble has for a key, or will have when the running checkpoint has committed. Of a plain value,
-// it may hold only the length.
-//
-// Writer (one at a time: a checkpoint). update replaces the value of each key that it writes, under the lock of its shard, and makes
-// the version of the key's stripe odd. Then Pebble commits. Then end makes the versions even. A new value may show before the commit,
-// because the memtables of the checkpoint already show it, and Store.pebbleVersion was raised before.
-//
-// Reader. After a miss, the reader remembers the version of the key's stripe and reads from Pebble. It may insert the
-// value only if that version is even and unchanged, which it checks under the lock of the shard. Then no Write to the
-// stripe was running between the two checks, so Pebble still has this value. A Write that starts later finds the entry
-// and replaces it.
-//
-// A checkpoint with DeleteRanges does the same with one version for all keys (ranges). hideRanges makes the version odd
-// and then removes the entries in the ranges. If a reader checked the version before, the removal finds
-// its entry; if it checks afterwards, the insertion is refused.
-//
-// Short pairs lie in a slab (slab.go), and each other one is a cacheEntry. A key is in at most one of the two.
-//
-// Bounds: each shard has an equal share of the memory and evicts entries with the CLOCK algorithm. A new entry has no
-// second chance until its first hit, so a scan of cold keys does not evict hot ones. A written value that is not in the
-// cache is added only while there is room, so a client that writes millions of elements does not evict the values that
-// others read. The cache does not keep a value longer than maxCachedValue alive. But while a reader holds such a value,
-// other readers get the same copy.
-type valueCache struct {
+// Cache is the cache of values. A nil Cache keeps nothing.
+type Cache struct {
 	shards   []shard
 	mask     uint64
 	maxValue int
@@ -59,11 +33,12 @@ const (
 	stripes        = 64
 	longBits       = 1 << 20
 	// maxLocked is the number of entries that are looked at or changed at once while readers of the shard wait.
-	maxLocked    = 256
-	maxLongReads = 2
-	// entryCost is the estimated memory of an entry in addition to key and value, in bytes: the entry itself, and its
+	maxLocked = 256
+	// EntryCost is the estimated memory of an entry in addition to key and value, in bytes: the entry itself, and its
 	// places in the hash table and the clock.
-	entryCost = 180
+	EntryCost = 180
+	// ShortCost is the same for a short pair.
+	ShortCost = pairHead + cellBytes
 	// chunksPerShard is the least number of chunks for which a shard has room. It evicts a chunk at a time.
 	chunksPerShard = 16
 	// maxSecondChances is the number of chunks whose used pairs one eviction keeps. It bounds the time for which readers wait.
@@ -74,16 +49,16 @@ type shard struct {
 	mu sync.Mutex
 	// All below is guarded by mu.
 	short   slab
-	entries hashTable[cacheEntry]
+	entries memkey.Table[cacheEntry]
 	clock   []*cacheEntry
-	// buckets holds the first entry of each bucket (bucketOf), so that a DeleteRange looks only at the entries of its buckets.
+	// buckets holds the first entry of each bucket (memkey.Bucket), so that a DeleteRange looks only at the entries of its buckets.
 	buckets map[uint32]*cacheEntry
 	hand    int
 	// lead is the part of a round by which the eviction in short is ahead of hand. Both go round at the same pace.
 	lead  float64
 	bytes int64 // of the entries
 	limit int64 // of the entries and short
-	// pushedOut adds up by how much the shard has exceeded its limit (budget.go).
+	// pushedOut adds up by how much the shard has exceeded its limit (limit.go).
 	pushedOut int64
 	// versions holds one version for each stripe. It is odd while a Write to the stripe is running.
 	versions     [stripes]uint64
@@ -102,22 +77,22 @@ type cacheEntry struct {
 	next, previous *cacheEntry
 	// used is set by a hit and cleared by the hand of the clock.
 	used bool
-	// plain is set if the entry knows only that the value is plain and has size bytes (lengths.go).
+	// plain is set if the entry knows only that the value is plain and has size bytes (InsertLength).
 	plain bool
 }
 
-func (e *cacheEntry) cost() int64 { return int64(len(e.key)+len(e.value)) + entryCost }
+func (e *cacheEntry) cost() int64 { return int64(len(e.key)+len(e.value)) + EntryCost }
 
-// ticket proves to insert that a value read after a miss is still current.
-type ticket struct {
+// Ticket proves to Insert that a value read after a miss is still current.
+type Ticket struct {
 	hash, version, ranges uint64
-	// length is that of a plain value if the cache has only that, and otherwise 0.
-	length int
+	// Length is that of a plain value if the cache has only that, and otherwise 0.
+	Length int
 }
 
-// newValueCache returns a cache of the given size in bytes. If bytes is not positive, it returns nil, which is a valid
+// New returns a cache of the given size in bytes. If bytes is not positive, it returns nil, which is a valid
 // cache that keeps nothing.
-func newValueCache(bytes int64) *valueCache {
+func New(bytes int64) *Cache {
 	if bytes <= 0 {
 		return nil
 	}
@@ -126,7 +101,7 @@ func newValueCache(bytes int64) *valueCache {
 		n *= 2
 	}
 	limit := bytes / int64(n)
-	c := &valueCache{
+	c := &Cache{
 		shards: make([]shard, n), mask: uint64(n - 1),
 		maxValue: int(min(maxCachedValue, limit/8)),
 	}
@@ -138,24 +113,24 @@ func newValueCache(bytes int64) *valueCache {
 	return c
 }
 
-func (c *valueCache) shard(hash uint64) *shard { return &c.shards[hash&c.mask] }
+func (c *Cache) shard(hash uint64) *shard { return &c.shards[hash&c.mask] }
 
-// stripe returns the stripe of a hash. It uses other bits than shard and hashTable.
+// stripe returns the stripe of a hash. It uses other bits than shard and memkey.Table.
 func stripe(hash uint64) uint64 { return hash >> 8 % stripes }
 
-// get returns the value of key, or a ticket for insert if the cache does not have it.
-func (c *valueCache) get(key []byte) ([]byte, ticket, bool) {
+// Get returns the value of key, or a ticket for Insert if the cache does not have it.
+func (c *Cache) Get(key []byte) ([]byte, Ticket, bool) {
 	if c == nil {
-		return nil, ticket{}, false
+		return nil, Ticket{}, false
 	}
-	hash := hashOf(key)
+	hash := memkey.Hash(key)
 	s := c.shard(hash)
 	s.mu.Lock()
 	if i := s.short.find(key, hash); i >= 0 {
 		v := s.short.use(i)
 		s.hits++
 		s.mu.Unlock()
-		return v, ticket{hash: hash}, true
+		return v, Ticket{hash: hash}, true
 	}
 	length := 0
 	if e := s.find(key, hash); e != nil && e.plain {
@@ -169,18 +144,18 @@ func (c *valueCache) get(key []byte) ([]byte, ticket, bool) {
 			e.used = true
 			s.hits++
 			s.mu.Unlock()
-			return v, ticket{hash: hash}, true
+			return v, Ticket{hash: hash}, true
 		}
 	}
 	s.misses++
-	t := ticket{hash: hash, version: s.versions[stripe(hash)], ranges: c.ranges.Load(), length: length}
+	t := Ticket{hash: hash, version: s.versions[stripe(hash)], ranges: c.ranges.Load(), Length: length}
 	s.mu.Unlock()
 	return nil, t, false
 }
 
-// insert adds a value to the cache, which takes ownership of it. It does nothing if a Write may have changed the key
+// Insert adds a value to the cache, which takes ownership of it. It does nothing if a Write may have changed the key
 // since the ticket was issued.
-func (c *valueCache) insert(t ticket, key, value []byte) {
+func (c *Cache) Insert(t Ticket, key, value []byte) {
 	if c == nil {
 		return
 	}
@@ -218,7 +193,7 @@ func (c *valueCache) insert(t ticket, key, value []byte) {
 }
 
 // honours reports whether no Write can have changed the key of a ticket since it was issued. The lock of its shard is held.
-func (c *valueCache) honours(t ticket) bool {
+func (c *Cache) honours(t Ticket) bool {
 	return t.version&1 == 0 && t.ranges&1 == 0 && c.shard(t.hash).versions[stripe(t.hash)] == t.version && c.ranges.Load() == t.ranges
 }
 
@@ -230,29 +205,44 @@ func (e *cacheEntry) long() []byte {
 	return nil
 }
 
-func (c *valueCache) noteLong(hash uint64) {
+// Longest returns the length of the longest value that the cache keeps. For a nil cache it returns that of a large cache.
+func (c *Cache) Longest() int {
+	if c == nil {
+		return maxCachedValue
+	}
+	return c.maxValue
+}
+
+// NoteLength tells MaybeLong of a value that reaches Pebble without Update.
+func (c *Cache) NoteLength(hash uint64, length int) {
+	if c != nil && length > c.maxValue {
+		c.noteLong(hash)
+	}
+}
+
+func (c *Cache) noteLong(hash uint64) {
 	bit := hash >> 16 % longBits
 	c.long[bit/64].Or(1 << (bit % 64))
 }
 
-// maybeLong reports whether the key with this hash may have a long value.
-func (c *valueCache) maybeLong(hash uint64) bool {
+// MaybeLong reports whether the key of a ticket may have a value that is longer than Longest.
+func (c *Cache) MaybeLong(t Ticket) bool {
 	if c == nil {
 		return false
 	}
-	bit := hash >> 16 % longBits
+	bit := t.hash >> 16 % longBits
 	return c.long[bit/64].Load()&(1<<(bit%64)) != 0
 }
 
-// update sets the new value of a key; nil means that the key is deleted. The caller must call it before the commit, and end
+// Update sets the new value of a key; nil means that the key is deleted. The caller must call it before the commit, and End
 // afterwards. The cache refers to key and value if they are long. It copies short ones, because they may share their memory with many
-// others. A key that the cache lacks is added only with admit. update reports whether the cache had the key.
-func (c *valueCache) update(key string, value []byte, admit bool) (had bool) {
+// others. A key that the cache lacks is added only with admit. Update reports whether the cache had the key.
+func (c *Cache) Update(key string, value []byte, admit bool) (had bool) {
 	if c == nil {
 		return false
 	}
-	name := bytesOf(key)
-	hash := hashOf(name)
+	name := memkey.Bytes(key)
+	hash := memkey.Hash(name)
 	if len(value) > c.maxValue {
 		c.noteLong(hash)
 		value = nil
@@ -272,7 +262,7 @@ func (c *valueCache) update(key string, value []byte, admit bool) (had bool) {
 	} else if e := s.find(name, hash); e != nil {
 		had, used = true, e.used
 		s.remove(e)
-	} else if !admit || s.size()+max(int64(len(key)+len(value))+entryCost, s.short.growth()) > s.limit {
+	} else if !admit || s.size()+max(int64(len(key)+len(value))+EntryCost, s.short.growth()) > s.limit {
 		return false
 	}
 	var e *cacheEntry
@@ -280,7 +270,7 @@ func (c *valueCache) update(key string, value []byte, admit bool) (had bool) {
 	case short:
 		s.short.add(hash, name, value)
 	case value != nil:
-		if len(key)+len(value) <= maxPair {
+		if len(key)+len(value) <= memkey.MaxPacked {
 			key, value = strings.Clone(key), bytes.Clone(value)
 		}
 		e = &cacheEntry{key: key, value: value, used: used}
@@ -290,10 +280,10 @@ func (c *valueCache) update(key string, value []byte, admit bool) (had bool) {
 	return had
 }
 
-// hideRanges removes the entries with keys in the ranges, which are about to be deleted. Each list is ordered, and its ranges do
-// not overlap. The caller must call it at most once, before update, and end after the commit.
-func (c *valueCache) hideRanges(lists ...[]keyRange) {
-	lists = slices.DeleteFunc(lists, func(l []keyRange) bool { return len(l) == 0 })
+// HideRanges removes the entries with keys in the ranges, which are about to be deleted. Each list is ordered, and its ranges do
+// not overlap. The caller must call it at most once, before Update, and End after the commit.
+func (c *Cache) HideRanges(lists ...[]memkey.Range) {
+	lists = slices.DeleteFunc(lists, func(l []memkey.Range) bool { return len(l) == 0 })
 	if c == nil || len(lists) == 0 {
 		return
 	}
@@ -307,7 +297,7 @@ func (c *valueCache) hideRanges(lists ...[]keyRange) {
 
 // removeRanges removes the entries with keys in the ranges. It looks at maxLocked entries at a time. No other goroutine adds or removes
 // entries meanwhile.
-func (s *shard) removeRanges(lists [][]keyRange, chains *chainSet) {
+func (s *shard) removeRanges(lists [][]memkey.Range, chains *chainSet) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	looked := 0
@@ -318,17 +308,17 @@ func (s *shard) removeRanges(lists [][]keyRange, chains *chainSet) {
 		}
 	}
 	deleted := func(key []byte) bool {
-		name := unsafe.String(unsafe.SliceData(key), len(key))
-		return slices.ContainsFunc(lists, func(l []keyRange) bool { return within(l, name) })
+		name := memkey.String(key)
+		return slices.ContainsFunc(lists, func(l []memkey.Range) bool { return memkey.Within(l, name) })
 	}
 	for id, e := range s.buckets {
-		if !slices.ContainsFunc(lists, func(l []keyRange) bool { return touchesBucket(l, id) }) {
+		if !slices.ContainsFunc(lists, func(l []memkey.Range) bool { return touchesBucket(l, id) }) {
 			continue
 		}
 		for e != nil {
 			pause()
 			next := e.next
-			if deleted(bytesOf(e.key)) {
+			if deleted(memkey.Bytes(e.key)) {
 				s.remove(e)
 			}
 			e = next
@@ -338,13 +328,13 @@ func (s *shard) removeRanges(lists [][]keyRange, chains *chainSet) {
 }
 
 // touchesBucket reports whether one of the ranges may have keys of a bucket.
-func touchesBucket(ranges []keyRange, id uint32) bool {
-	i := sort.Search(len(ranges), func(i int) bool { return bucketOf(ranges[i].upper) >= id })
-	return i < len(ranges) && bucketOf(ranges[i].lower) <= id
+func touchesBucket(ranges []memkey.Range, id uint32) bool {
+	i := sort.Search(len(ranges), func(i int) bool { return memkey.Bucket(ranges[i].Upper) >= id })
+	return i < len(ranges) && memkey.Bucket(ranges[i].Lower) <= id
 }
 
-// end lets readers insert values again, and frees the memory of removed pairs.
-func (c *valueCache) end() {
+// End lets readers insert values again, and frees the memory of removed pairs.
+func (c *Cache) End() {
 	if c == nil {
 		return
 	}
@@ -374,7 +364,7 @@ func (s *shard) end() bool {
 
 // find returns the entry of a key with its hash, or nil.
 func (s *shard) find(key []byte, hash uint64) *cacheEntry {
-	return s.entries.find(hash, func(e *cacheEntry) bool {
+	return s.entries.Find(hash, func(e *cacheEntry) bool {
 		prefetch.Bytes(e.value) // the caller is about to read it
 		return e.key == string(key)
 	})
@@ -383,8 +373,8 @@ func (s *shard) find(key []byte, hash uint64) *cacheEntry {
 func (s *shard) add(e *cacheEntry, hash uint64) {
 	e.clockIndex = len(s.clock)
 	s.clock = append(s.clock, e)
-	s.entries.add(hash, e)
-	id := bucketOf(e.key)
+	s.entries.Add(hash, e)
+	id := memkey.Bucket(e.key)
 	if e.next = s.buckets[id]; e.next != nil {
 		e.next.previous = e
 	}
@@ -398,11 +388,11 @@ func (s *shard) remove(e *cacheEntry) {
 	s.clock[e.clockIndex], moved.clockIndex = moved, e.clockIndex
 	s.clock[last] = nil
 	s.clock = s.clock[:last]
-	s.entries.remove(hashOf(bytesOf(e.key)), e)
+	s.entries.Remove(memkey.Hash(memkey.Bytes(e.key)), e)
 	if e.next != nil {
 		e.next.previous = e.previous
 	}
-	switch id := bucketOf(e.key); {
+	switch id := memkey.Bucket(e.key); {
 	case e.previous != nil:
 		e.previous.next = e.next
 	case e.next != nil:
@@ -459,9 +449,16 @@ func (s *shard) moveHand(newest *cacheEntry) {
 	s.hand++
 }
 
-// metrics adds up the metrics of all shards.
-func (c *valueCache) metrics() ValueCacheMetrics {
-	var m ValueCacheMetrics
+// Metrics are the metrics of a Cache.
+type Metrics struct {
+	Entries           int
+	Bytes, LimitBytes int64
+	Hits, Misses      uint64
+}
+
+// Metrics adds up the metrics of all shards.
+func (c *Cache) Metrics() Metrics {
+	var m Metrics
 	if c == nil {
 		return m
 	}
@@ -476,4 +473,37 @@ func (c *valueCache) metrics() ValueCacheMetrics {
 		s.mu.Unlock()
 	}
 	return m
+}
+
+// InsertLength is like Insert for the length of a plain value.
+func (c *Cache) InsertLength(t Ticket, key []byte, length int) {
+	if c == nil {
+		return
+	}
+	s := c.shard(t.hash)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if c.honours(t) && s.find(key, t.hash) == nil && s.short.find(key, t.hash) < 0 {
+		e := &cacheEntry{key: string(key), size: length, plain: true}
+		s.add(e, t.hash)
+		s.shrink(e)
+	}
+}
+
+// Peek is like Get, but neither counts the lookup nor marks the entry as used. It misses long values.
+func (c *Cache) Peek(key []byte) (value []byte, ok bool) {
+	if c == nil {
+		return nil, false
+	}
+	hash := memkey.Hash(key)
+	s := c.shard(hash)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if i := s.short.find(key, hash); i >= 0 {
+		return s.short.at(s.short.cells[i].spot).value(), true
+	}
+	if e := s.find(key, hash); e != nil && e.size == 0 {
+		return e.value, true
+	}
+	return nil, false
 }
