@@ -42,6 +42,7 @@ var shellLayers = []string{"front", "node", "cli"}
 var exceptions = map[string]kind{
 	"internal/base/loop":                shell,
 	"internal/storage/store":            shell,
+	"internal/storage/store/fileguard":  shell,
 	"internal/storage/store/journal":    shell,
 	"internal/storage/store/leaves":     shell,
 	"internal/storage/store/memkey":     shell,
@@ -78,7 +79,7 @@ func kindOf(dir string) kind {
 
 // confined lists the dependencies that only the named packages may import, so that each can be replaced in one place.
 var confined = map[string][]string{
-	"github.com/cockroachdb/pebble":       {"internal/storage/store", "internal/storage/store/journal", "internal/storage/store/badsector", "internal/storage/store/hungdisk", "internal/storage/store/powercut"}, // the others use its file systems
+	"github.com/cockroachdb/pebble":       {"internal/storage/store", "internal/storage/store/fileguard", "internal/storage/store/journal", "internal/storage/store/badsector", "internal/storage/store/hungdisk", "internal/storage/store/powercut"}, // the others use its file systems
 	"go.etcd.io/raft":                     {"internal/replica/tablet"},
 	"github.com/minio/minio-go":           {"internal/cli/bucket"},
 	"gopkg.in/ini.v1":                     {"internal/cli/bucket"},

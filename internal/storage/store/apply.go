@@ -117,7 +117,7 @@ func (p *pending) WaitThrough(q kv.Queue) error {
 	if err := s.journal.SyncThrough(q, p.number); err != nil {
 		return s.fail("sync", err)
 	}
-	if s.Err() == nil && s.removed() {
+	if s.Err() == nil && s.files.Removed() {
 		return s.fail("sync", ErrDirGone)
 	}
 	return s.Err()

@@ -31,8 +31,8 @@ func (s *Store) evacuate(ctx context.Context) error {
 		return nil
 	}
 	blocker.pause = evacuationPause
-	if err := s.verifyBlob(blocker.path); err == nil { // the disk's error has passed
-		s.forgetDamage(blocker.path)
+	if err := s.files.VerifyBlob(blocker.path); err == nil { // the disk's error has passed
+		s.files.ForgetDamage(blocker.path)
 		s.separation.rewrites.blockedBy.CompareAndSwap(blocker, nil)
 		s.cfg.Logger.Info("a damaged file can be read again", "path", blocker.path)
 		return nil

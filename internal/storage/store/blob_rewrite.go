@@ -7,6 +7,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/quorddb/quord/internal/storage/kv"
+	"github.com/quorddb/quord/internal/storage/store/fileguard"
 )
 
 // A value in a blob file is garbage once a compaction has dropped its reference. While there is too much garbage, Pebble rewrites the
@@ -36,7 +37,7 @@ var errRewritePostponed = errors.New("the disk has no room for the rewrite")
 
 // blobRewrites is the state of the rewrites.
 type blobRewrites struct {
-	input      dataFile                // of the running rewrite; only its goroutine uses it
+	input      fileguard.DataFile      // of the running rewrite; only its goroutine uses it
 	blockedBy  atomic.Pointer[blocker] // or nil
 	reclaiming atomic.Bool             // reclaimedBlobGarbage applies
 	size       atomic.Int64            // of all blob files at the last call of Reclaim
@@ -85,21 +86,43 @@ func blobGarbage(m *pebble.Metrics) float64 {
 	return float64(m.BlobFiles.ValueSize-m.BlobFiles.ReferencedValueSize) / float64(max(1, m.BlobFiles.ValueSize))
 }
 
+// rewritingFS is a file system of Pebble that admits the rewrites, and notices when the file that blocks them is removed.
+type rewritingFS struct {
+	vfs.FS
+	store *Store
+}
+
+func (fs rewritingFS) Unwrap() vfs.FS { return fs.FS }
+
+func (fs rewritingFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	if category == rewriteCategory {
+		if err := fs.store.admitRewrite(); err != nil {
+			return nil, err
+		}
+	}
+	return fs.FS.Create(name, category)
+}
+
+func (fs rewritingFS) Remove(name string) error {
+	fs.store.separation.rewrites.removed(name)
+	return fs.FS.Remove(name)
+}
+
 // rewriteBegins is called by Pebble, with its locks held.
 func (s *Store) rewriteBegins(info pebble.BlobFileRewriteInfo) {
-	s.separation.rewrites.input = dataFile{path: s.blobPath(info.Input.DiskFileNum), size: int64(info.Input.Size)}
+	s.separation.rewrites.input = fileguard.DataFile{Path: s.blobPath(info.Input.DiskFileNum), Size: int64(info.Input.Size)}
 }
 
 // admitRewrite returns nil if the input of the running rewrite is intact or could be mended, and the disk has room for a copy. No cache
 // holds a damaged block of it.
 func (s *Store) admitRewrite() error {
 	input := s.separation.rewrites.input
-	if input.size > s.measure() {
-		s.separation.rewrites.awaited.Store(input.size)
+	if input.Size > s.measure() {
+		s.separation.rewrites.awaited.Store(input.Size)
 		return errRewritePostponed
 	}
 	s.separation.rewrites.awaited.Store(0)
-	err := s.verifyBlob(input.path)
+	err := s.files.VerifyBlob(input.Path)
 	if errors.Is(err, kv.ErrCorrupt) {
 		return errRewriteRefused
 	}
@@ -113,7 +136,7 @@ func (s *Store) rewriteEnded(info pebble.BlobFileRewriteInfo) {
 	}
 	switch table := pebble.ExtractDataCorruptionInfo(info.Err); {
 	case errors.Is(info.Err, errRewriteRefused):
-		s.blockRewrites(&blocker{path: s.separation.rewrites.input.path, blob: uint64(info.Input.BlobFileID)})
+		s.blockRewrites(&blocker{path: s.separation.rewrites.input.Path, blob: uint64(info.Input.BlobFileID)})
 	case table != nil: // the tables tell which values are live, and Pebble reads them before the input
 		s.blockRewrites(&blocker{path: table.Path})
 	default:

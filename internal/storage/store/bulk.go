@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/quorddb/quord/internal/storage/kv"
+	"github.com/quorddb/quord/internal/storage/store/fileguard"
 	"github.com/quorddb/quord/internal/storage/store/memkey"
 )
 
@@ -144,7 +145,7 @@ func (b *bulk) withinDamage(key []byte) bool {
 	if bytes.Compare(at, b.damageEnd) <= 0 {
 		return true
 	}
-	if s.counts.corruptions.Load() == 0 {
+	if s.files.Counts().Corruptions == 0 {
 		return false
 	}
 	levels, err := s.db.SSTables(pebble.WithKeyRangeFilter(at, append(stateKey(key), 0)))
@@ -153,7 +154,7 @@ func (b *bulk) withinDamage(key []byte) bool {
 	}
 	for _, level := range levels {
 		for _, t := range level {
-			if s.damage.has(s.bareFS.PathJoin(s.cfg.Dir, t.BackingSSTNum.String()+tableSuffix)) {
+			if s.files.Damaged(s.tablePath(&t)) {
 				b.damageEnd = t.Largest.UserKey
 				return true
 			}
@@ -225,6 +226,8 @@ func (k *bulks) discardAll() {
 	}
 }
 
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
 // looseTable is a table that Pebble does not have yet. It is the destination of its writer.
 type looseTable struct {
 	path   string
@@ -245,7 +248,7 @@ func (s *Store) newLooseTable() (*looseTable, error) {
 	if err != nil {
 		return nil, err
 	}
-	t.file = s.newTableFile(vfs.NewSyncingFile(f, vfs.SyncingFileOptions{BytesPerSync: bulkStepBytes}), t.path)
+	t.file = s.files.NewTable(vfs.NewSyncingFile(f, vfs.SyncingFileOptions{BytesPerSync: bulkStepBytes}), t.path)
 	t.writer = sstable.NewWriter(t, s.bulks.options)
 	return t, nil
 }
@@ -279,22 +282,21 @@ func (t *looseTable) close() error {
 func (s *Store) removeTables(tables []*looseTable) {
 	for _, t := range tables {
 		t.unused = true
-		_ = t.close()                           // its content is not needed
-		_ = s.bareFS.Remove(t.path)             // it is gone if Pebble has taken it
-		_ = s.bareFS.Remove(parityName(t.path)) // there may be none
+		_ = t.close() // its content is not needed
+		s.files.RemoveTable(t.path)
 	}
 }
 
 // verifyTables reads complete tables again, so that none that is damaged replaces intact data.
 func (s *Store) verifyTables(tables []*looseTable) error {
-	buffer := make([]byte, tableBufferBytes)
+	buffer := make([]byte, fileguard.TableBufferBytes)
 	for _, t := range tables {
 		sum, err := s.sumOf(t.path, buffer)
 		if err == nil && sum != t.sum {
 			err = errors.New("its checksum is wrong")
 		}
 		if err != nil {
-			s.counts.corruptions.Add(1)
+			s.files.CountCorruption()
 			return fmt.Errorf("store: read the new table %s again: %w: %w", t.path, kv.ErrCorrupt, err)
 		}
 	}

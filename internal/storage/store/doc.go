@@ -1,5 +1,5 @@
-// Package store stores the state and the Raft logs of a node on disk, in a journal and in Pebble. No other package uses
-// Pebble.
+// Package store stores the state and the Raft logs of a node on disk, in a journal and in Pebble. Only it and the packages
+// below it use Pebble.
 //
 // It owns one directory, which only one process may use at a time. It implements kv.Store. Each Write is one record of
 // the journal, without its derived parts, which follow from the log entries there (derived.go). The changes of a Write
@@ -19,7 +19,7 @@
 //   - The derived parts of a Write are durable with the next checkpoint, which Close takes too. The journal gets them
 //     earlier only if another change needs them (kv.Derived).
 //   - Pebble never contains a Write that the journal has not synced: the journal is synced before each checkpoint.
-//   - After a failed sync, or a failed flush or compaction (damage.go), every later Apply and Wait fails with the first
+//   - After a failed sync, or a failed flush or compaction (background.go), every later Apply and Wait fails with the first
 //     cause (Err, Config.OnFailure). Nothing is retried, because the state of the disk after a failed fsync is unknown.
 //     Only a write that finds the disk full, or is cut short, is repeated: whole, and with its sync.
 //     Reads still work, but may return writes that are lost after a restart, so the node must stop serving. If Pebble
@@ -51,17 +51,10 @@
 //	LOCK        held while a process uses the directory
 //	FORMAT      "quord-store 1\n": the format of everything else. It exists after the first successful Open; from then
 //	            on, a missing database is an error
-//	BALLAST     reserved disk space, which is freed when the disk is full; see ballast.go. Its name is BALLAST.new until
-//	            the space is allocated
 //	FORMAT.new  the same as FORMAT, during the first Open
-//	STAMP       tells an open store that a copy was put over it (stamp.go). It may be missing
 //	journal/    the journal: package journal
 //	N.blob      long values of Pebble's tables, after SeparateValues (separation.go)
-//	N.parity    restores a damaged sector of the table N.sst (vital.go). It may be missing, and earlier releases ignore it:
-//	            size of the table (8 bytes), the XOR of its even sectors of 4 KiB, that of its odd ones, CRC32C (4) of each
-//	            sector, CRC32C (4) of all before it
-//	N.blob-parity  the same for N.blob
-//	N.damaged   empty: a read has found N.sst or N.blob damaged beyond its parity, so Open accepts it in any size
+//	BALLAST, STAMP, N.parity, N.blob-parity, N.damaged  package fileguard
 //	temporary.N.dbtmp  a table of a Bulk or a load, perhaps with a parity; Open removes both
 //	...         Pebble's files
 //

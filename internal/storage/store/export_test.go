@@ -73,7 +73,7 @@ func (s *Store) WedgeCheckpoint() (free func() error) {
 		s.checkpointer.running.Unlock()
 		<-s.checkpointer.done
 		defer s.blocks.Unref()
-		return errors.Join(s.journal.Close(), s.db.Close(), s.timers.Close(), s.dirIdentity.close(), s.lock.Close())
+		return errors.Join(s.journal.Close(), s.db.Close(), s.timers.Close(), s.files.Close(), s.lock.Close())
 	}
 }
 

@@ -48,7 +48,7 @@ func (s *Store) fail(action string, cause error) error {
 		cause = fmt.Errorf("%w: %w", kv.ErrNoSpace, cause)
 	}
 	if s.Err() == nil {
-		cause = s.explain(cause)
+		cause = s.files.Explain(cause)
 	}
 	f := &failure{fmt.Errorf("store %s: %s: %w: %w", s.cfg.Dir, action, kv.ErrFailed, cause)}
 	s.failure.CompareAndSwap(nil, f)

@@ -19,7 +19,7 @@ func (s *Store) refuseFormat0() error {
 	if readFormat(s.bareFS, s.bareFS.PathJoin(s.cfg.Dir, FormatFile)) != nil {
 		return nil // the directory is new, or checkFormat refuses it
 	}
-	if _, err := s.bareFS.Stat(s.bareFS.PathJoin(s.cfg.Dir, stampFile)); err == nil {
+	if s.files.HasStamp() {
 		return nil // format 0 has no stamp, and to open Pebble would replay its manifest once more
 	}
 	old := false

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/quorddb/quord/internal/storage/store/fileguard"
 )
 
 // Pebble does not ask whether a compaction fits, and nobody knows its output beforehand. So a compaction gives up when its next write would
@@ -46,7 +47,7 @@ func (fs givingUpFS) Unwrap() vfs.FS { return fs.FS }
 
 func (fs givingUpFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	f, err := fs.FS.Create(name, category)
-	if err != nil || category != compactionCategory || !strings.HasSuffix(name, tableSuffix) {
+	if err != nil || category != compactionCategory || !strings.HasSuffix(name, fileguard.TableSuffix) {
 		return f, err
 	}
 	return &compactionOutput{File: f, store: fs.store, name: name}, nil
@@ -55,7 +56,7 @@ func (fs givingUpFS) Create(name string, category vfs.DiskWriteCategory) (vfs.Fi
 // Remove first closes a table that was given up. Pebble may leave it open, which would never free its space.
 func (fs givingUpFS) Remove(name string) error {
 	if f, open := fs.store.space.givingUp.open.Load(name); open {
-		_ = f.(*compactionOutput).Close() // watchedFS reports an error
+		_ = f.(*compactionOutput).Close() // the guard of the files reports an error
 	}
 	return fs.FS.Remove(name)
 }
@@ -71,7 +72,7 @@ type compactionOutput struct {
 func (f *compactionOutput) Write(p []byte) (int, error) {
 	s, end := f.store, f.written+int64(len(p))
 	if end > f.admitted {
-		if !s.admitOutput(int64(len(p)) + min(f.written, tableBufferBytes)) {
+		if !s.admitOutput(int64(len(p)) + min(f.written, fileguard.TableBufferBytes)) {
 			s.space.givingUp.open.Store(f.name, f)
 			return 0, errGaveUp
 		}

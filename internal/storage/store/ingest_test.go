@@ -17,6 +17,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"github.com/quorddb/quord/internal/storage/kv"
+	"github.com/quorddb/quord/internal/storage/store/fileguard"
 	"github.com/quorddb/quord/internal/storage/store/powercut"
 )
 
@@ -230,10 +231,10 @@ func openDamaged(t *testing.T) copied {
 	s.write(1)
 	_, err := s.Apply(&kv.Write{State: []kv.Op{setOp("i", strings.Repeat("v", 8<<10)), setOp("j", strings.Repeat("v", 8<<10)), setOp("z", "")}}, false)
 	s.must(errors.Join(err, s.Checkpoint(), s.Close()))
-	for _, path := range s.files(paritySuffix) {
+	for _, path := range s.files(".parity") {
 		s.must(s.fs.Remove(path))
 	}
-	for _, path := range s.files(tableSuffix) {
+	for _, path := range s.files(fileguard.TableSuffix) {
 		s.flip(path, pairsOf(1)[0].Value[10:90])
 	}
 	return openCopied(t, s.fs)
@@ -276,10 +277,10 @@ func TestAnIngestionCoversADamagedTable(t *testing.T) {
 		s.must(errors.Join(b.Finish(), s.Ingest(&kv.Write{}, []kv.Bulk{b})))
 	}
 	ingest(1<<20, "x", "y")
-	for _, path := range s.files(tableSuffix) {
+	for _, path := range s.files(fileguard.TableSuffix) {
 		if info, err := s.fs.Stat(path); err == nil && info.Size() > 100_000 {
 			s.flip(path, pairs[10].Value[10:90])
-			s.must(s.fs.Remove(parityName(path))) // or the scan would mend it
+			s.must(s.fs.Remove(strings.TrimSuffix(path, fileguard.TableSuffix) + ".parity")) // or the scan would mend it
 		}
 	}
 	found := 0
@@ -300,9 +301,9 @@ func TestAnIngestionCoversADamagedTable(t *testing.T) {
 func TestIngestedTablesHaveParities(t *testing.T) {
 	s := openCopied(t, vfs.NewMem())
 	s.must(errors.Join(s.ingest(1), s.Close()))
-	for _, path := range s.files(tableSuffix) {
+	for _, path := range s.files(fileguard.TableSuffix) {
 		s.flip(path, nil)
-		s.markDamaged(path)
+		s.Store.files.NoteDamage(path, kv.ErrCorrupt)
 	}
 	if s = openCopied(t, s.fs); s.generation() != 1 {
 		t.Fatal("another generation")
@@ -374,7 +375,7 @@ func TestDamageTakesNoIngestionBack(t *testing.T) {
 // wantAfterDamagedManifest flips bits all over the manifest. Each start is refused, or has a generation.
 func (s copied) wantAfterDamagedManifest(mem *powercut.Disk, generation byte) {
 	t := s.t
-	manifests := slices.DeleteFunc(s.files("MANIFEST"), func(path string) bool { return strings.Contains(path, markerPrefix) })
+	manifests := slices.DeleteFunc(s.files("MANIFEST"), func(path string) bool { return strings.Contains(path, "marker.") })
 	path := manifests[len(manifests)-1]
 	info, err := mem.Stat(path)
 	s.must(err)

@@ -28,7 +28,7 @@ type tableFault struct {
 func (f *tableFault) inject(op errorfs.Op) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if op.Kind == errorfs.OpRemove && strings.HasSuffix(op.Path, ballastFile) {
+	if op.Kind == errorfs.OpRemove && strings.HasSuffix(op.Path, "BALLAST") {
 		f.full = false
 	}
 	switch {
@@ -98,8 +98,8 @@ func fullAtATable() *tableFault {
 func TestALoadUsesTheBallast(t *testing.T) {
 	t.Parallel()
 	fullAtATable().atEachStep(t, true, func(s copied, step int, err error) {
-		if err = errors.Join(err, s.Err()); err != nil || s.ballast.removals.Load() != 1 {
-			t.Fatalf("step %d: %d ballasts are used: %v", step, s.ballast.removals.Load(), err)
+		if err = errors.Join(err, s.Err()); err != nil || s.Store.files.Counts().DiskFull != 1 {
+			t.Fatalf("step %d: %d ballasts are used: %v", step, s.Store.files.Counts().DiskFull, err)
 		}
 	})
 }

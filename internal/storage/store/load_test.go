@@ -10,6 +10,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/quorddb/quord/internal/storage/kv"
+	"github.com/quorddb/quord/internal/storage/store/journal"
 	"github.com/quorddb/quord/internal/storage/store/powercut"
 )
 
@@ -103,7 +104,7 @@ func TestPowerCutAfterALoadHasLeftTheJournal(t *testing.T) {
 		s.must(p.Wait())
 	}
 	before := inJournal()
-	s.must(errors.Join(s.Checkpoint(), s.journal.Trim(), s.cfg.FS.(watchedFS).syncDir("data/"+journalDir)))
+	s.must(errors.Join(s.Checkpoint(), s.journal.Trim(), journal.SyncDir(s.cfg.FS, "data/"+journalDir)))
 	if !before || inJournal() || s.db.Metrics().Ingest.Count != 1 {
 		t.Fatal("no load has left the journal: the test proves nothing")
 	}

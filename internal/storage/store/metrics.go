@@ -42,7 +42,7 @@ type Metrics struct {
 	Failed bool
 }
 
-type counts struct{ stalls, corruptions, tablesWritten, waits atomic.Uint64 }
+type counts struct{ stalls, waits atomic.Uint64 }
 
 // Metrics returns the metrics of the store. It takes some microseconds, because it queries the file system.
 func (s *Store) Metrics() (Metrics, error) {
@@ -50,9 +50,10 @@ func (s *Store) Metrics() (Metrics, error) {
 		return Metrics{}, kv.ErrClosed
 	}
 	defer s.reads.leave()
+	files := s.files.Counts()
 	m := Metrics{
 		Values:      s.valueMetrics(),
-		WriteStalls: s.counts.stalls.Load(), Corruptions: s.counts.corruptions.Load(), DiskFull: s.ballast.removals.Load(), Failed: s.Err() != nil,
+		WriteStalls: s.counts.stalls.Load(), Corruptions: files.Corruptions, DiskFull: files.DiskFull, Failed: s.Err() != nil,
 	}
 	s.groupMu.RLock()
 	for _, g := range s.groups {
@@ -72,7 +73,7 @@ func (s *Store) Metrics() (Metrics, error) {
 	p := s.db.Metrics()
 	journal := s.journal.Stats()
 	m.JournalWrittenBytes = journal.Written
-	m.TablesWrittenBytes = s.counts.tablesWritten.Load()
+	m.TablesWrittenBytes = files.TablesWritten
 	// Local.LiveSize, which is part of Pebble's sum, lacks the blob files that Open has found.
 	m.DiskBytes = p.DiskSpaceUsage() - p.BlobFiles.Local.LiveSize + p.BlobFiles.LiveSize + journal.Live
 	m.PendingBytes = uint64(s.above.Bytes())

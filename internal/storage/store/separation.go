@@ -10,7 +10,7 @@ import (
 )
 
 // Pebble can keep long values in blob files, and only references to them in its tables. Compactions then copy the references instead of
-// the values (ADR 67). This file decides which values are separated, blob_file.go reads the files, and blob_rewrite.go frees their garbage.
+// the values (ADR 67). This file decides which values are separated, package fileguard reads the files, and blob_rewrite.go frees their garbage.
 
 const (
 	// minSeparatedValue is the length of the shortest value that goes to a blob file.

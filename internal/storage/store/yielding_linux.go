@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/quorddb/quord/internal/storage/store/fileguard"
 	"golang.org/x/sys/unix"
 )
 
@@ -29,7 +30,7 @@ func (fs yieldingFS) Unwrap() vfs.FS { return fs.FS }
 // Open implements vfs.FS.
 func (fs yieldingFS) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
 	f, err := fs.FS.Open(name, opts...)
-	if err != nil || !isDataFile(name) {
+	if err != nil || !fileguard.IsDataFile(name) {
 		return f, err
 	}
 	return &yieldingFile{File: f, fd: int(f.Fd()), misses: fs.misses}, nil

@@ -1,4 +1,4 @@
-package store
+package fileguard
 
 import (
 	"errors"
@@ -18,11 +18,8 @@ import (
 // state of the disk after a failed fsync is unknown.
 type watchedFS struct {
 	vfs.FS
-	store *Store
+	guard *Guard
 }
-
-// WritesFiles reports whether a file is being created, written or synced at this moment, other than through a kv.Queue.
-func (s *Store) WritesFiles() bool { return s.fileOperations.Load() > 0 }
 
 // markerPrefix begins the names of Pebble's markers, which name the valid one of several files.
 const markerPrefix = "marker."
@@ -36,12 +33,7 @@ func (fs watchedFS) Create(name string, category vfs.DiskWriteCategory) (vfs.Fil
 			return nil, err
 		}
 	}
-	if category == rewriteCategory {
-		if err := fs.store.admitRewrite(); err != nil {
-			return nil, err
-		}
-	}
-	f, err := retryIfFull(fs.store, func() (vfs.File, error) { return fs.FS.Create(name, category) })
+	f, err := retryIfFull(fs.guard, func() (vfs.File, error) { return fs.FS.Create(name, category) })
 	if f, err = fs.watch(f, "create", name, err); err != nil {
 		return nil, err
 	}
@@ -50,16 +42,16 @@ func (fs watchedFS) Create(name string, category vfs.DiskWriteCategory) (vfs.Fil
 			return nil, errors.Join(err, f.Close())
 		}
 	}
-	return fs.store.bufferTable(f, name), nil
+	return fs.guard.bufferTable(f, name), nil
 }
 
 func (fs watchedFS) OpenReadWrite(name string, category vfs.DiskWriteCategory, opts ...vfs.OpenOption) (vfs.File, error) {
-	f, err := retryIfFull(fs.store, func() (vfs.File, error) { return fs.FS.OpenReadWrite(name, category, opts...) })
+	f, err := retryIfFull(fs.guard, func() (vfs.File, error) { return fs.FS.OpenReadWrite(name, category, opts...) })
 	return fs.watch(f, "open", name, err)
 }
 
 func (fs watchedFS) ReuseForWrite(old, name string, category vfs.DiskWriteCategory) (vfs.File, error) {
-	f, err := retryIfFull(fs.store, func() (vfs.File, error) { return fs.FS.ReuseForWrite(old, name, category) })
+	f, err := retryIfFull(fs.guard, func() (vfs.File, error) { return fs.FS.ReuseForWrite(old, name, category) })
 	return fs.watch(f, "reuse", name, err)
 }
 
@@ -77,12 +69,12 @@ func (fs watchedFS) syncDir(name string) error {
 }
 
 func (fs watchedFS) Rename(old, name string) error {
-	_, err := retryIfFull(fs.store, func() (struct{}, error) { return struct{}{}, fs.FS.Rename(old, name) })
+	_, err := retryIfFull(fs.guard, func() (struct{}, error) { return struct{}{}, fs.FS.Rename(old, name) })
 	fs.report("rename", name, err)
 	return err
 }
 
-func (fs watchedFS) GetDiskUsage(path string) (vfs.DiskUsage, error) { return diskUsage(fs.FS, path) }
+func (fs watchedFS) GetDiskUsage(path string) (vfs.DiskUsage, error) { return DiskUsage(fs.FS, path) }
 
 // uninterrupted repeats a system call while signals interrupt it, as package os does. Pebble calls statfs and fdatasync without that.
 func uninterrupted(call func() error) error {
@@ -105,18 +97,18 @@ func (fs watchedFS) watch(f vfs.File, action, name string, err error) (vfs.File,
 }
 
 func (fs watchedFS) report(action, name string, err error) {
-	if err != nil && fs.store.opened.Load() {
-		_ = fs.store.fail(fmt.Sprintf("%s %s", action, name), err)
+	if err != nil && fs.guard.opened.Load() {
+		_ = fs.guard.cfg.Fail(fmt.Sprintf("%s %s", action, name), err)
 	}
 }
 
 // retryIfFull calls fn. If the disk is full, it removes the ballast and calls fn once more.
-func retryIfFull[T any](s *Store, fn func() (T, error)) (T, error) {
-	s.fileOperations.Add(1)
-	defer s.fileOperations.Add(-1)
-	before := s.ballast.removals.Load()
+func retryIfFull[T any](g *Guard, fn func() (T, error)) (T, error) {
+	g.fileOperations.Add(1)
+	defer g.fileOperations.Add(-1)
+	before := g.ballast.removals.Load()
 	v, err := fn()
-	if journal.NoSpace(err) && s.freeBallast(before) {
+	if journal.NoSpace(err) && g.freeBallast(before) {
 		return fn()
 	}
 	return v, err
@@ -129,9 +121,9 @@ type watchedFile struct {
 }
 
 func (f watchedFile) Write(p []byte) (int, error) {
-	defer f.fs.store.stamp.appends.Add(1)
+	defer f.fs.guard.stamp.appends.Add(1)
 	n := 0
-	_, err := retryIfFull(f.fs.store, func() (int, error) {
+	_, err := retryIfFull(f.fs.guard, func() (int, error) {
 		m, err := f.File.Write(p[n:])
 		n += m
 		return n, err
@@ -141,7 +133,7 @@ func (f watchedFile) Write(p []byte) (int, error) {
 }
 
 func (f watchedFile) WriteAt(p []byte, offset int64) (int, error) {
-	n, err := retryIfFull(f.fs.store, func() (int, error) { return f.File.WriteAt(p, offset) })
+	n, err := retryIfFull(f.fs.guard, func() (int, error) { return f.File.WriteAt(p, offset) })
 	f.fs.report("write", f.name, err)
 	return n, err
 }
@@ -158,9 +150,9 @@ func (f watchedFile) SyncTo(length int64) (full bool, err error) {
 }
 
 func (f watchedFile) sync(fn func() error) error {
-	f.fs.store.fileOperations.Add(1)
+	f.fs.guard.fileOperations.Add(1)
 	err := uninterrupted(fn)
-	f.fs.store.fileOperations.Add(-1)
+	f.fs.guard.fileOperations.Add(-1)
 	f.fs.report("sync", f.name, err)
 	return err
 }

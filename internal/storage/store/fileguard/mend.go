@@ -1,4 +1,4 @@
-package store
+package fileguard
 
 import (
 	"encoding/binary"
@@ -36,7 +36,7 @@ func isDamage(err error) bool {
 // dataReader is a table or a blob file that is open for reading.
 type dataReader struct {
 	vfs.File
-	store                    *Store
+	guard                    *Guard
 	path                     string
 	size                     int64
 	footerBytes, footerSumAt int
@@ -44,16 +44,16 @@ type dataReader struct {
 
 // openData opens a table or a blob file. It checks the footer at once, because Pebble asks for the size of a file only once, and a
 // file that was cut off grows when it is mended.
-func (s *Store) openData(path string, opts ...vfs.OpenOption) (*dataReader, error) {
-	f, err := s.bareFS.Open(path, opts...)
+func (g *Guard) openData(path string, opts ...vfs.OpenOption) (*dataReader, error) {
+	f, err := g.cfg.FS.Open(path, opts...)
 	if err != nil {
 		return nil, err
 	}
-	r := &dataReader{File: f, store: s, path: path, footerBytes: tableFooterBytes, footerSumAt: tableFooterSumAt}
-	if isBlobFile(path) {
+	r := &dataReader{File: f, guard: g, path: path, footerBytes: tableFooterBytes, footerSumAt: tableFooterSumAt}
+	if IsBlobFile(path) {
 		r.footerBytes, r.footerSumAt = blobFooterBytes, blobFooterSumAt
 	}
-	if err := s.mending(path, r.checkFooter); err != nil && !isDamage(err) { // Pebble's own read finds the damage
+	if err := g.mending(path, r.checkFooter); err != nil && !isDamage(err) { // Pebble's own read finds the damage
 		return nil, errors.Join(err, f.Close())
 	}
 	return r, nil
@@ -72,7 +72,7 @@ func (r *dataReader) checkFooter() error {
 
 // read reads the footer, or one whole block with its trailer. Pebble reads nothing else. p is filled even if the error is errChecksum.
 func (r *dataReader) read(p []byte, offset int64) error {
-	return r.store.mending(r.path, func() error { return r.verified(p, offset) })
+	return r.guard.mending(r.path, func() error { return r.verified(p, offset) })
 }
 
 func (r *dataReader) verified(p []byte, offset int64) error {
@@ -94,22 +94,22 @@ func (r *dataReader) verified(p []byte, offset int64) error {
 }
 
 // mending calls read, and again after it has mended the file if read has found damage. One file is mended at a time.
-func (s *Store) mending(path string, read func() error) error {
+func (g *Guard) mending(path string, read func() error) error {
 	err := read()
-	if err == nil || !isDamage(err) || s.cfg.Vital == "" || s.damage.paused(path) {
+	if err == nil || !isDamage(err) || !g.cfg.Parity || g.damage.paused(path) {
 		return err
 	}
-	s.damage.mending.Lock()
-	defer s.damage.mending.Unlock()
-	if s.damage.paused(path) {
+	g.damage.mending.Lock()
+	defer g.damage.mending.Unlock()
+	if g.damage.paused(path) {
 		return err
 	}
 	if err = read(); !isDamage(err) { // another reader has mended it, or the disk's error has passed
 		return err
 	}
-	s.mendAndReport(dataFile{path: path, size: anySize})
+	g.mendAndReport(DataFile{Path: path, Size: anySize})
 	if err = read(); isDamage(err) {
-		s.damage.pause(path)
+		g.damage.pause(path)
 	}
 	return err
 }

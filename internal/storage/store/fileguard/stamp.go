@@ -1,4 +1,4 @@
-package store
+package fileguard
 
 import (
 	"bytes"
@@ -55,10 +55,16 @@ func (m *stamp) replaced(dir string) bool {
 	return err == nil && !bytes.Equal(found, m.text)
 }
 
-// checkStamp makes the store fail if a copy was put over its directory.
-func (s *Store) checkStamp() {
-	if s.Err() == nil && s.dirIdentity.file != nil && s.stamp.replaced(s.cfg.Dir) {
-		_ = s.fail("check the directory", ErrOverlaid) // Err has it
+// HasStamp reports whether the directory has a stamp.
+func (g *Guard) HasStamp() bool {
+	_, err := g.cfg.FS.Stat(g.cfg.FS.PathJoin(g.cfg.Dir, stampFile))
+	return err == nil
+}
+
+// CheckStamp makes the store fail if a copy was put over its directory.
+func (g *Guard) CheckStamp() {
+	if g.cfg.Err() == nil && g.dirIdentity.file != nil && g.stamp.replaced(g.cfg.Dir) {
+		_ = g.cfg.Fail("check the directory", ErrOverlaid) // Err has it
 	}
 }
 

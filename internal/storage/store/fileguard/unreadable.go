@@ -1,4 +1,4 @@
-package store
+package fileguard
 
 import (
 	"errors"
@@ -66,11 +66,11 @@ func (f tableReader) ReadAt(p []byte, offset int64) (int, error) {
 
 // Open implements vfs.FS.
 func (fs watchedFS) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
-	if isBlobFile(name) {
-		return fs.store.openBlob(name)
+	if IsBlobFile(name) {
+		return fs.guard.openBlob(name)
 	}
-	if isDataFile(name) {
-		r, err := fs.store.openData(name, opts...)
+	if IsDataFile(name) {
+		r, err := fs.guard.openData(name, opts...)
 		if err != nil {
 			return nil, markUnreadable(name, err)
 		}

@@ -1,4 +1,4 @@
-package store_test
+package fileguard
 
 import (
 	"errors"
@@ -7,19 +7,16 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/quorddb/quord/internal/storage/store"
+	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
 // A copy of a directory has the ballast's file without its space. Unless the node reserves that again, it cannot start on a full disk.
 func TestBallastIsRenewedAfterACopyAndOnALargerDisk(t *testing.T) {
 	keep := func(dir string, bytes int64) {
 		t.Helper()
-		s, err := store.Open(store.Config{Dir: dir})
-		if err != nil {
-			t.Fatal(err)
-		}
+		g := newGuard(vfs.Default, dir)
 		var stat syscall.Stat_t
-		err = errors.Join(s.KeepBallast(bytes), s.Close(), syscall.Stat(filepath.Join(dir, "BALLAST"), &stat))
+		err := errors.Join(g.FindBallast(), g.KeepBallast(bytes), syscall.Stat(filepath.Join(dir, "BALLAST"), &stat))
 		if err != nil || stat.Blocks*512 < bytes {
 			t.Fatalf("the ballast reserves %d of %d bytes: %v", stat.Blocks*512, bytes, err)
 		}

@@ -1,4 +1,4 @@
-package store
+package fileguard
 
 import (
 	"context"
@@ -30,37 +30,37 @@ type blobFile struct{ *dataReader }
 
 // openBlob opens a blob file without Pebble's option that turns the system's readahead off. A scan reads up to maxBlobDepth files in turn,
 // each in its order. Pebble reads ahead in none of them, so each block would wait for the disk.
-func (s *Store) openBlob(path string) (vfs.File, error) {
-	r, err := s.openData(path)
+func (g *Guard) openBlob(path string) (vfs.File, error) {
+	r, err := g.openData(path)
 	if err != nil {
-		return nil, s.blobError(path, err)
+		return nil, g.blobError(path, err)
 	}
 	if r.size < blobFooterBytes {
-		return nil, errors.Join(s.blobError(path, io.EOF), r.Close())
+		return nil, errors.Join(g.blobError(path, io.EOF), r.Close())
 	}
 	return blobFile{r}, nil
 }
 
 func (f blobFile) ReadAt(p []byte, offset int64) (int, error) {
 	if err := f.read(p, offset); err != nil {
-		return 0, f.store.blobError(f.path, fmt.Errorf("%d bytes at %d: %w", len(p), offset, err))
+		return 0, f.guard.blobError(f.path, fmt.Errorf("%d bytes at %d: %w", len(p), offset, err))
 	}
 	return len(p), nil
 }
 
 // blobError returns err unless it means damage. Damage is recorded, and its error wraps only kv.ErrUnreadable: Pebble would recognise the
 // cause.
-func (s *Store) blobError(path string, err error) error {
+func (g *Guard) blobError(path string, err error) error {
 	if !isDamage(err) && !errors.Is(err, iofs.ErrNotExist) {
 		return err
 	}
-	s.damagedFile(path, err)
-	return fmt.Errorf("%w: blob file %s: %s", kv.ErrUnreadable, s.bareFS.PathBase(path), err.Error())
+	g.NoteDamage(path, err)
+	return fmt.Errorf("%w: blob file %s: %s", kv.ErrUnreadable, g.cfg.FS.PathBase(path), err.Error())
 }
 
-// verifyBlob reads a whole blob file. The error wraps kv.ErrCorrupt if it is damaged.
-func (s *Store) verifyBlob(path string) error {
-	f, err := s.openBlob(path)
+// VerifyBlob reads a whole blob file. The error wraps kv.ErrCorrupt if it is damaged.
+func (g *Guard) VerifyBlob(path string) error {
+	f, err := g.openBlob(path)
 	if err != nil {
 		return err
 	}

@@ -1,4 +1,4 @@
-package store
+package fileguard
 
 import (
 	"bufio"
@@ -8,34 +8,35 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// tableBufferBytes is the number of bytes of a table that are written at a time.
-const tableBufferBytes = 256 << 10
+// TableBufferBytes is the number of bytes of a table that are written at a time.
+const TableBufferBytes = 256 << 10
 
-var tableBuffers = sync.Pool{New: func() any { return bufio.NewWriterSize(nil, tableBufferBytes) }}
+var tableBuffers = sync.Pool{New: func() any { return bufio.NewWriterSize(nil, TableBufferBytes) }}
 
 // tableFile is a table or a blob file that is being written. Pebble writes each block with a system call of its own, which costs as much as to
 // compress it. It only appends to a table, and does not read it before Close.
 type tableFile struct {
 	vfs.File
 	buffer *bufio.Writer // nil after Close
-	store  *Store
+	guard  *Guard
 	name   string
-	parity *parity // nil without Config.Vital
+	parity *parity // nil without Config.Parity
 }
 
 // bufferTable returns f with a buffer if name is that of a table or a blob file.
-func (s *Store) bufferTable(f vfs.File, name string) vfs.File {
-	if !isDataFile(name) {
+func (g *Guard) bufferTable(f vfs.File, name string) vfs.File {
+	if !IsDataFile(name) {
 		return f
 	}
-	return s.newTableFile(f, name)
+	return g.NewTable(f, name)
 }
 
-func (s *Store) newTableFile(f vfs.File, name string) *tableFile {
+// NewTable returns f with a buffer. Closing the result writes the parity of the table.
+func (g *Guard) NewTable(f vfs.File, name string) vfs.File {
 	buffer := tableBuffers.Get().(*bufio.Writer)
 	buffer.Reset(f)
-	t := &tableFile{File: f, buffer: buffer, store: s, name: name}
-	if s.cfg.Vital != "" {
+	t := &tableFile{File: f, buffer: buffer, guard: g, name: name}
+	if g.cfg.Parity {
 		t.parity = new(parity)
 	}
 	return t
@@ -45,7 +46,7 @@ func (f *tableFile) Write(p []byte) (int, error) {
 	if f.parity != nil {
 		f.parity.add(p) // first, because a Write may change p
 	}
-	f.store.counts.tablesWritten.Add(uint64(len(p)))
+	f.guard.tablesWritten.Add(uint64(len(p)))
 	return f.buffer.Write(p)
 }
 
@@ -74,11 +75,17 @@ func (f *tableFile) Close() error {
 	var err error
 	if f.buffer != nil {
 		if err = f.buffer.Flush(); err == nil && f.parity != nil {
-			f.store.saveParity(f.name, f.parity)
+			f.guard.saveParity(f.name, f.parity)
 		}
 		f.buffer.Reset(nil)
 		tableBuffers.Put(f.buffer)
 		f.buffer = nil
 	}
 	return errors.Join(err, f.File.Close())
+}
+
+// RemoveTable removes a table that Pebble does not have, with its parity. The next start removes what is left after an error.
+func (g *Guard) RemoveTable(path string) {
+	_ = g.cfg.FS.Remove(path)             // it is gone if Pebble has taken it
+	_ = g.cfg.FS.Remove(parityName(path)) // there may be none
 }

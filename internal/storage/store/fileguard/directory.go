@@ -1,4 +1,4 @@
-package store
+package fileguard
 
 import (
 	"errors"
@@ -7,7 +7,6 @@ import (
 	"os"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-	"github.com/quorddb/quord/internal/storage/kv"
 	"golang.org/x/sys/unix"
 )
 
@@ -24,32 +23,34 @@ type dirIdentity struct {
 	fd   int
 }
 
-func (s *Store) openDirIdentity() (err error) {
-	s.dirIdentity.name = s.cfg.FS.PathJoin(s.cfg.Dir, FormatFile)
-	if vfs.Root(s.bareFS) != vfs.Default {
+// Identify opens the file with this name, by which the Guard recognises its directory. The caller must call Close.
+func (g *Guard) Identify(name string) (err error) {
+	g.dirIdentity.name = g.cfg.FS.PathJoin(g.cfg.Dir, name)
+	if vfs.Root(g.cfg.FS) != vfs.Default {
 		return nil
 	}
-	s.dirIdentity.file, err = os.Open(s.dirIdentity.name)
+	g.dirIdentity.file, err = os.Open(g.dirIdentity.name)
 	if err == nil {
-		s.dirIdentity.fd = int(s.dirIdentity.file.Fd())
-		s.dirIdentity.info, err = s.dirIdentity.file.Stat()
+		g.dirIdentity.fd = int(g.dirIdentity.file.Fd())
+		g.dirIdentity.info, err = g.dirIdentity.file.Stat()
 	}
 	return err
 }
 
-func (m *dirIdentity) close() error {
-	if m.file == nil {
+// Close closes the file of Identify.
+func (g *Guard) Close() error {
+	if g.dirIdentity.file == nil {
 		return nil
 	}
-	return m.file.Close()
+	return g.dirIdentity.file.Close()
 }
 
 // dirGone reports whether the directory has been removed or replaced. If in doubt, it returns false. It costs a system
 // call.
-func (s *Store) dirGone() bool {
-	m := &s.dirIdentity
+func (g *Guard) dirGone() bool {
+	m := &g.dirIdentity
 	if m.file == nil {
-		_, err := s.bareFS.Stat(m.name)
+		_, err := g.cfg.FS.Stat(m.name)
 		return errors.Is(err, iofs.ErrNotExist)
 	}
 	found, err := os.Stat(m.name)
@@ -63,39 +64,35 @@ func (s *Store) dirGone() bool {
 	return err == nil && !os.SameFile(found, own)
 }
 
-// removed reports whether the directory has been removed. Unlike dirGone, it looks at the open file alone, which costs
+// Removed reports whether the directory has been removed. Unlike dirGone, it looks at the open file alone, which costs
 // little enough for each sync: a directory that was moved or unmounted still has what is written to it.
-func (s *Store) removed() bool {
-	m := &s.dirIdentity
+func (g *Guard) Removed() bool {
+	m := &g.dirIdentity
 	if m.file != nil {
 		var st unix.Stat_t
 		if err := unix.Fstat(m.fd, &st); err != nil || st.Nlink > 0 {
 			return false
 		}
 	}
-	return s.dirGone() // some file systems count no links at all
+	return g.dirGone() // some file systems count no links at all
 }
 
-// CheckDir returns the error of the store. If the directory is gone, or a copy was put over it, it makes the store fail first. A sync
-// notices only that the directory was removed, so the node calls CheckDir about once a second.
-func (s *Store) CheckDir() error {
-	if !s.reads.enter() {
-		return kv.ErrClosed
+// CheckDir reports a failure if the directory is gone, or a copy was put over it. Otherwise it renews the stamp. records returns the number
+// of records that the journal has got.
+func (g *Guard) CheckDir(records func() uint64) {
+	if g.cfg.Err() == nil && g.dirGone() {
+		_ = g.cfg.Fail("look for "+g.dirIdentity.name, ErrDirGone) // Err has it
+		return
 	}
-	defer s.reads.leave()
-	if s.Err() == nil && s.dirGone() {
-		return s.fail("look for "+s.dirIdentity.name, ErrDirGone)
+	if g.CheckStamp(); g.cfg.Err() == nil && g.dirIdentity.file != nil {
+		g.stamp.renew(g.cfg.Dir, records())
 	}
-	if s.checkStamp(); s.Err() == nil && s.dirIdentity.file != nil {
-		s.stamp.renew(s.cfg.Dir, s.journal.Last())
-	}
-	return s.Err()
 }
 
-// explain adds ErrDirGone to the cause of a failure if the directory is gone, because the cause alone would be
+// Explain adds ErrDirGone to the cause of a failure if the directory is gone, because the cause alone would be
 // misleading.
-func (s *Store) explain(cause error) error {
-	if errors.Is(cause, ErrDirGone) || !s.opened.Load() || !s.dirGone() {
+func (g *Guard) Explain(cause error) error {
+	if errors.Is(cause, ErrDirGone) || !g.opened.Load() || !g.dirGone() {
 		return cause
 	}
 	return fmt.Errorf("%w: %w", ErrDirGone, cause)
