@@ -95,7 +95,7 @@ func commandMemory(cfg *config.Serve) uint32 {
 
 // clientRoom holds the bytes that all clients of a node share.
 type clientRoom struct {
-	// buffers is for unread replies, and as much for the pipelines whose clients do not read yet.
+	// buffers bounds the unread replies. The pipelines whose clients do not read yet have the same bound.
 	buffers int64
 	// commands is for the commands that arrive or are under way. The node holds many copies of them, so together they get no more than the
 	// largest write that it survives.

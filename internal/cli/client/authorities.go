@@ -32,7 +32,7 @@ func (a *authorities) read() *x509.CertPool {
 	return a.bundle.Pool
 }
 
-// problem returns what was wrong with the file at the latest read, or nil. a may be nil.
+// problem returns the error of the latest read, or nil. a may be nil.
 func (a *authorities) problem() error {
 	if a == nil {
 		return nil

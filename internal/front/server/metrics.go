@@ -148,7 +148,7 @@ func (s *Server) Metrics() Metrics {
 	input, inputWaits := s.input.Usage()
 	maxInput := s.input.Limit()
 	if s.ahead != s.input {
-		ahead, _ := s.ahead.Usage() // nobody waits for it
+		ahead, _ := s.ahead.Usage() // no connection waits for this budget
 		input, maxInput = input+ahead, maxInput+s.ahead.Limit()
 	}
 	replies, repliesWait := s.replies.Usage()
