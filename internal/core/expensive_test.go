@@ -90,6 +90,12 @@ func TestALongWriteWaitsForMemory(t *testing.T) {
 	if w.run(time.Second); long.OK() {
 		t.Fatal("the write was applied without memory")
 	}
+	cmd := request.NewCommand([]byte("SET"), []byte(key(tab)), make([]byte, size))
+	cmd.Attempt = 1
+	imported := w.Leader(tab).Submit(&request.Request{Tablet: tab, Write: true, Commands: []request.Command{cmd}})
+	if w.answered(time.Second, imported); !imported.OK() {
+		t.Errorf("the write of an import ends with %s", imported.Reply())
+	}
 	room = size + 100
 	if w.answered(3*time.Second, long); !long.OK() {
 		t.Errorf("with memory, the write ends with %s", long.Reply())

@@ -111,7 +111,8 @@ func (b *Writes) Propose(g *tablet.Group, r *tablet.Request, full tablet.Fullnes
 	}
 	if !again {
 		arguments := argumentBytes(r.Commands)
-		if arguments > lightWrite && b.Fits != nil && !b.Fits(b.arguments+arguments) {
+		copied := r.Commands[0].Attempt != 0 // an import or a restore would fail as a whole
+		if arguments > lightWrite && !copied && b.Fits != nil && !b.Fits(b.arguments+arguments) {
 			return request.HeavyWrites
 		}
 		b.begin(name, heavyWrite{weight, arguments, b.Node.Now})
