@@ -94,7 +94,8 @@ func TestImportOfFiles(t *testing.T) {
 	wantKeys(t, to, "*", 2)
 	untilReply(t, to, "TTL a", ":-1")
 	untilReply(t, to, "EXPIRE old 4000 LT", ":1")
-	load(1, "UTF-16", "\xff\xfe{\x00")
+	load(0, "imported 1 key", "\xfe\xff\x00"+strings.Join(strings.Split(`{"key":"a","value":"wide"}`+"\r\n", ""), "\x00"))
+	untilReply(t, to, "GET a", "wide")
 
 	load(0, "imported 2 keys", "\ufeff[\n"+`{"key":"a","value":42},`+"\n"+`{"key":"b","value":5.0}]`+"\n")
 	load(0, "imported 2 keys", "{\n"+` "key": "a", "value": "42"`+"\n}\n{\n"+` "key": "b", "value": "5.0"`+"\n}\n")

@@ -84,6 +84,7 @@ var confined = map[string][]string{
 	"github.com/minio/minio-go":           {"internal/cli/bucket"},
 	"gopkg.in/ini.v1":                     {"internal/cli/bucket"},
 	"github.com/pierrec/lz4":              {"internal/cli/redisfile"},
+	"golang.org/x/text":                   {"internal/base/textfile"},
 	"filippo.io/age":                      {"internal/cli/backup"},
 	"github.com/knadh/koanf":              {"internal/node/config"},
 	"go.yaml.in/yaml":                     {"internal/node/config"},

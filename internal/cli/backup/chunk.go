@@ -15,6 +15,7 @@ import (
 	"filippo.io/age"
 	"github.com/klauspost/compress/zstd"
 
+	"github.com/quorddb/quord/internal/base/textfile"
 	"github.com/quorddb/quord/internal/cli/bucket"
 	"github.com/quorddb/quord/internal/cli/client"
 )
@@ -61,7 +62,7 @@ func ReadIdentities(file string) (Identities, error) {
 		return nil, err
 	}
 	defer f.Close()
-	all, err := age.ParseIdentities(f)
+	all, err := age.ParseIdentities(textfile.NewReader(f))
 	if err != nil {
 		return nil, fmt.Errorf("%s has no private key of age, which begins with AGE-SECRET-KEY-", file)
 	}

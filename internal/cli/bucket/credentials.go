@@ -12,6 +12,8 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"gopkg.in/ini.v1"
+
+	"github.com/quorddb/quord/internal/base/textfile"
 )
 
 const (
@@ -80,7 +82,8 @@ func (a *access) readFile() (none credentials.Value, err error) {
 		return none, err
 	}
 	defer f.Close()
-	all, err := ini.LoadSources(ini.LoadOptions{InsensitiveKeys: true, SpaceBeforeInlineComment: true}, io.LimitReader(f, maxCredentialsFile))
+	text := textfile.NewReader(io.LimitReader(f, maxCredentialsFile))
+	all, err := ini.LoadSources(ini.LoadOptions{InsensitiveKeys: true, SpaceBeforeInlineComment: true}, text)
 	if err != nil { // its text may quote a secret
 		return none, fmt.Errorf("%s: want a file in UTF-8 with lines like [%s] and aws_access_key_id = ID", a.file, a.profile)
 	}

@@ -10,15 +10,13 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/quorddb/quord/internal/base/textfile"
 	"github.com/quorddb/quord/internal/cli/keycopy"
 	"github.com/quorddb/quord/internal/redis/search/catalog"
 )
 
 // maxLine is the maximum length of a line. A value has at most 512 MiB, and takes a third more in base64.
 const maxLine = 1 << 30
-
-// byteOrderMark begins the files of some editors.
-var byteOrderMark = []byte("\ufeff")
 
 // item is a part of a file: a key, a part of a large one, an index, or a library.
 type item struct {
@@ -49,15 +47,12 @@ func (l *lineReader) unit() string {
 
 // begin finds out whether the file has lines.
 func (l *lineReader) begin() error {
-	l.begun = true
+	l.begun, l.r = true, bufio.NewReaderSize(textfile.NewReader(l.r), l.r.Size())
 	b, _ := l.r.Peek(4096) // the next read repeats an error
-	text := bytes.TrimSpace(bytes.TrimPrefix(b, byteOrderMark))
+	text := bytes.TrimSpace(b)
 	first, _, _ := bytes.Cut(text, []byte("\n"))
 	if l.array = bytes.HasPrefix(text, []byte("[")); !l.array && string(bytes.TrimSpace(first)) != "{" {
 		return nil
-	}
-	if bytes.HasPrefix(b, byteOrderMark) {
-		_, _ = l.r.Discard(len(byteOrderMark)) // they are in the buffer
 	}
 	l.left = io.LimitedReader{R: l.r, N: maxLine}
 	if l.objects = json.NewDecoder(&l.left); !l.array {
@@ -106,10 +101,7 @@ func (l *lineReader) next() (item, error) {
 		if err != nil {
 			return item{}, err
 		}
-		if bytes.HasPrefix(b, []byte("\xff\xfe")) || bytes.HasPrefix(b, []byte("\xfe\xff")) {
-			return item{}, errors.New("the file is in UTF-16: want UTF-8, as `quord export FILE` writes it")
-		}
-		b = bytes.TrimSpace(bytes.TrimPrefix(b, byteOrderMark))
+		b = bytes.TrimSpace(b)
 		if l.number <= l.skip || len(b) == 0 {
 			continue
 		}

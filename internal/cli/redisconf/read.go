@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/quorddb/quord/internal/base/textfile"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -122,10 +123,11 @@ func (r *reader) readOptions(args []string, where string) error {
 var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
 
 func (r *reader) readLines(text, source string) error {
+	text = textfile.Decode(text)
 	if strings.Contains(text, "\x00") {
 		return fmt.Errorf("%s has null bytes: want text in UTF-8", source)
 	}
-	for i, line := range strings.Split(lineEnds.Replace(strings.TrimPrefix(text, "\ufeff")), "\n") {
+	for i, line := range strings.Split(lineEnds.Replace(text), "\n") {
 		line = strings.Trim(line, " \t\v\f")
 		if line == "" || line[0] == '#' {
 			continue

@@ -2,7 +2,6 @@
 package writerkey
 
 import (
-	"bytes"
 	"crypto/ed25519"
 	"crypto/x509"
 	"encoding/hex"
@@ -11,6 +10,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+
+	"github.com/quorddb/quord/internal/base/textfile"
 )
 
 const (
@@ -74,7 +75,7 @@ func read[K ed25519.PrivateKey | ed25519.PublicKey](name, want string, parse fun
 	if err != nil {
 		return nil, err
 	}
-	block, _ := pem.Decode(bytes.TrimPrefix(text, []byte("\ufeff")))
+	block, _ := pem.Decode(textfile.Decode(text))
 	if block == nil || block.Type != want {
 		return nil, fmt.Errorf("%s has no block %q in PEM: `quord ledger keygen` makes the files of a writer", name, want)
 	}

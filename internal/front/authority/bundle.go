@@ -3,10 +3,13 @@ package authority
 import (
 	"bytes"
 	"cmp"
+	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
 	"fmt"
+
+	"github.com/quorddb/quord/internal/base/textfile"
 )
 
 var (
@@ -17,6 +20,7 @@ var (
 // parseBundle returns the intact certificates of a PEM file, and an error that names the first damaged block. Package pem would skip such
 // a block without a word. Keys and text between the blocks are allowed.
 func parseBundle(text []byte) (all []*x509.Certificate, damage error) {
+	text = textfile.Decode(text)
 	for line := 1; len(text) > 0; {
 		length := len(text) // up to the next block
 		if i := bytes.Index(text[1:], pemBegin); i >= 0 {
@@ -41,6 +45,15 @@ func parseBundle(text []byte) (all []*x509.Certificate, damage error) {
 		text, line = text[length:], line+bytes.Count(piece, []byte("\n"))
 	}
 	return all, damage
+}
+
+// KeyPair is like tls.X509KeyPair for the contents of files. A block need not begin a line, as it does not in files that were joined by
+// cat if the second one has a byte order mark.
+func KeyPair(certificate, key []byte) (tls.Certificate, error) {
+	blocks := func(text []byte) []byte {
+		return bytes.ReplaceAll(textfile.Decode(text), pemBegin, append([]byte("\n"), pemBegin...))
+	}
+	return tls.X509KeyPair(blocks(certificate), blocks(key))
 }
 
 // Bundle holds the authorities of a file that may be replaced. The zero value has none.

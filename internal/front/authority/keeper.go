@@ -174,7 +174,7 @@ func (k *Keeper) read() error {
 		return nil
 	}
 	k.files = [2][]byte{certificate, key}
-	pair, err := tls.X509KeyPair(certificate, key)
+	pair, err := KeyPair(certificate, key)
 	if err != nil {
 		return fmt.Errorf("--tls-cert %s and --tls-key %s: want a certificate and its key without a passphrase, in the PEM format: %w", k.cfg.CertFile, k.cfg.KeyFile, err)
 	}

@@ -1,9 +1,7 @@
 package config
 
 import (
-	"bytes"
 	"cmp"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -12,9 +10,10 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"unicode/utf16"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/quorddb/quord/internal/base/textfile"
 )
 
 // YAML gives a meaning to many characters of a password: `password: !abc` is an empty text with the tag abc. So the file is
@@ -71,17 +70,7 @@ var firstWord = regexp.MustCompile(`^[\pL\d_.-]*`)
 
 // plainText returns a file as UTF-8 without a byte order mark, and with LF at the end of each line.
 func plainText(b []byte) string {
-	text := string(b)
-	for mark, order := range map[string]binary.ByteOrder{"\xff\xfe": binary.LittleEndian, "\xfe\xff": binary.BigEndian} {
-		if bytes.HasPrefix(b, []byte(mark)) && len(b)%2 == 0 {
-			units := make([]uint16, len(b)/2)
-			for i := range units {
-				units[i] = order.Uint16(b[2*i:])
-			}
-			text = string(utf16.Decode(units))
-		}
-	}
-	return strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(strings.TrimPrefix(text, "\ufeff"))
+	return strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(textfile.Decode(b)))
 }
 
 // parseYAML returns the values in a file by their keys, or else what is wrong with it.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 
+	"github.com/quorddb/quord/internal/base/textfile"
 	"github.com/quorddb/quord/internal/cluster/jointoken"
 )
 
@@ -33,7 +34,7 @@ func (s *Serve) loadToken(text string, read func(string) ([]byte, error)) (err e
 			source.Want = err.Error()
 			return source
 		}
-		text = string(b)
+		text = string(textfile.Decode(b))
 	}
 	s.Token, err = jointoken.Parse(text)
 	if err != nil {

@@ -128,6 +128,7 @@ func TestFiles(t *testing.T) {
 	const want = "user a on sanitize-payload ~k resetchannels -@all +get (~x resetchannels -@all +set)"
 	for _, text := range []string{
 		"user a on ~k +get (~x +set)", "\ufeff# one\r\n\r\n  USER\ta on  ~k +get ( ~x +set )  \r\n", "#\ruser a on ~k alldbs +GET (~x +set)\r",
+		"\xfe\xff\x00" + strings.Join(strings.Split("user a on ~k +get (~x +set)\r\n", ""), "\x00"),
 	} {
 		if users, err := testTable.ParseFile(text, quickHash); err != nil || len(users) != 1 || users[0].Line() != want {
 			t.Errorf("%q: %v, %v", text, users, err)
@@ -138,7 +139,7 @@ func TestFiles(t *testing.T) {
 		"requirepass secret":    "line 1: want the word user, a name, and rules",
 		"user a on secret":      "line 1: word 4 is no rule",
 		"user a +nope":          `line 1: the rule "+nope": Unknown command or category name in ACL`,
-		"\xff\xfeu\x00s\x00":    "the file has null bytes: want text in UTF-8",
+		"u\x00s\x00":            "the file has null bytes: want text in UTF-8",
 		"user a (+get ~a)) x)":  `line 1: the rule "(+get ~a))": Syntax error`,
 		"user a ~" + longString: "line 1: the rules of a user take more than 4096 bytes",
 	} {

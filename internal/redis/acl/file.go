@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/quorddb/quord/internal/base/textfile"
 )
 
 // MaxFile is the longest file of users in bytes. It leaves room for comments.
@@ -22,13 +24,13 @@ func (n Named) Line() string { return "user " + n.Name + " " + n.User.String() }
 // ParseFile returns the users of a file such as the users.acl of Redis, in its order. Each line is "user NAME RULE ...", a comment
 // after #, or empty. An error names the line.
 func (t *Table) ParseFile(text string, hash Hasher) (users []Named, err error) {
-	switch {
-	case len(text) > MaxFile:
+	if len(text) > MaxFile {
 		return nil, fmt.Errorf("the file has more than %d bytes", MaxFile)
-	case strings.Contains(text, "\x00"):
+	}
+	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(textfile.Decode(text))
+	if strings.Contains(text, "\x00") {
 		return nil, errors.New("the file has null bytes: want text in UTF-8")
 	}
-	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(strings.TrimPrefix(text, "\ufeff"))
 	number := 0
 	for line := range strings.Lines(text) {
 		number++

@@ -179,7 +179,8 @@ func TestLoadOnlyContinues(t *testing.T) {
 
 func TestTrustAsEditorsSaveIt(t *testing.T) {
 	text := trust().String()
-	for _, saved := range []string{text, "\ufeff" + text, strings.ReplaceAll(text, "\n", " \r\n"), strings.ReplaceAll(text, " ", "\t"), "# ours\n\n" + strings.TrimSpace(text)} {
+	wide := "\xfe\xff\x00" + strings.Join(strings.Split(text, ""), "\x00")
+	for _, saved := range []string{text, "\ufeff" + text, wide, strings.ReplaceAll(text, "\n", " \r\n"), strings.ReplaceAll(text, " ", "\t"), "# ours\n\n" + strings.TrimSpace(text)} {
 		if got, err := ledger.ParseTrust(saved); err != nil || !reflect.DeepEqual(got, trust()) {
 			t.Errorf("%q: %+v, %v", saved, got, err)
 		}

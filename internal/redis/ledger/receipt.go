@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/base/textfile"
 )
 
 // receiptFormat is the format of the receipts that this version issues.
@@ -75,7 +76,7 @@ func ParseReceipt(b []byte) (*Receipt, error) {
 	if len(b) > MaxReceipt {
 		return nil, fmt.Errorf("no receipt: it has more than %d bytes", MaxReceipt)
 	}
-	b = bytes.TrimPrefix(b, []byte(byteOrderMark))
+	b = textfile.Decode(b)
 	var head struct{ Format int }
 	if json.Unmarshal(b, &head) == nil && head.Format > receiptFormat {
 		return nil, fmt.Errorf("the receipt has format %d, which needs a newer version of Quord", head.Format)

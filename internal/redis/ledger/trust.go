@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/base/textfile"
 )
 
 // Trust is what the verifier of a receipt has to know about a cluster: the file cluster.pub. People strike out lines of it, so it is text:
@@ -31,8 +32,7 @@ type Trust struct {
 }
 
 const (
-	trustHead     = "quord-cluster 1"
-	byteOrderMark = "\ufeff"
+	trustHead = "quord-cluster 1"
 	// MaxTrust bounds the size of the file in bytes.
 	MaxTrust = 1 << 20
 )
@@ -53,12 +53,14 @@ func (t *Trust) String() string {
 
 // ParseTrust decodes the file.
 func ParseTrust(text string) (*Trust, error) {
-	if len(text) > MaxTrust || !utf8.ValidString(text) {
+	tooLong := len(text) > MaxTrust
+	text = textfile.Decode(text)
+	if tooLong || !utf8.ValidString(text) {
 		return nil, fmt.Errorf("want at most %d bytes of UTF-8, as `quord ledger trust` writes them", MaxTrust)
 	}
 	t := &Trust{Ledgers: map[slot.LedgerID]string{}, Nodes: map[ident.NodeID]bool{}}
 	begun := false
-	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(strings.TrimPrefix(text, byteOrderMark))
+	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text)
 	for i, line := range strings.Split(text, "\n") {
 		var err error
 		switch line = strings.TrimSpace(line); {
