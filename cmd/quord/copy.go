@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorddb/quord/internal/base/durable"
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/deployment"
 	"github.com/quorddb/quord/internal/cli/migrate"
@@ -88,22 +90,9 @@ func noIndexesFlag(cmd *cobra.Command, into *bool) {
 // indexesText returns "1 index" or "2 indexes".
 func indexesText(n int64) string { return strings.Replace(plural(n, "index"), "xs", "xes", 1) }
 
-// writeFile creates a file, or replaces it once write has succeeded. Only its owner may read it, because it holds data.
+// writeFile creates a file, or replaces it once write has succeeded. Two commands that write the same file have different drafts.
 func writeFile(path string, write func(io.Writer) error) error {
-	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".part*")
-	if err != nil {
-		return err
-	}
-	if err = write(f); err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err == nil {
-		err = os.Rename(f.Name(), path)
-	}
-	if err != nil {
-		return errors.Join(err, os.Remove(f.Name()))
-	}
-	return nil
+	return durable.Replace(path, fmt.Sprint(".part", rand.Uint32()), write)
 }
 
 // copied prints the result of export and import. It returns an error if keys are missing.

@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/durable"
 	"github.com/quorddb/quord/internal/base/visible"
 	"github.com/quorddb/quord/internal/cli/client"
 )
@@ -202,19 +203,10 @@ func writeRejected(ctx context.Context, c *client.Client, name string) (n int, l
 		n, last = n+len(page), append(last, admin.RejectedHint{Tablet: end.Tablet, Serial: end.Serial})
 		return nil
 	})
-	if err = errors.Join(err, w.Flush(), f.Sync(), f.Close(), syncFolder(filepath.Dir(name))); err != nil {
+	if err = errors.Join(err, w.Flush(), f.Sync(), f.Close(), durable.Sync(filepath.Dir(name))); err != nil {
 		return 0, nil, errors.Join(err, os.Remove(name))
 	}
 	return n, last, nil
-}
-
-// syncFolder makes the names in a directory durable.
-func syncFolder(name string) error {
-	dir, err := os.Open(name)
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
 }
 
 func (a *app) hintsDrop() *cobra.Command {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/durable"
 	"github.com/quorddb/quord/internal/cluster/jointoken"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/core"
@@ -28,7 +29,7 @@ func firstToken(dir string) (token jointoken.Token, err error) {
 		token, err = jointoken.Parse(string(b))
 	case errors.Is(err, fs.ErrNotExist):
 		rand.Read(token[:]) //nolint:errcheck // never fails
-		err = writeDurably(dir, config.TokenName, []byte(token.Text()+"\n"))
+		err = durable.WriteFile(path, []byte(token.Text()+"\n"))
 	}
 	if err != nil {
 		return token, fmt.Errorf("the first join token, %s: %w", path, err)

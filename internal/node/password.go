@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/quorddb/quord/internal/base/durable"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/front/auth"
 	"github.com/quorddb/quord/internal/front/users"
@@ -69,7 +70,7 @@ func (n *Node) replacedPasswords(reg *registry.Registry) []string {
 		n.log.Warn("the password of this node has changed, so it replaces that of the cluster here, until the next CONFIG SET requirepass")
 	}
 	text, _ = json.Marshal(now) // never fails for this type
-	if err := writeDurably(n.cfg.Dir, passwordFile, text); err != nil {
+	if err := durable.WriteFile(filepath.Join(n.cfg.Dir, passwordFile), text); err != nil {
 		n.log.Warn("this node cannot record which password it was started with", "error", err)
 	}
 	return now.Replaced

@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/quorddb/quord/internal/base/durable"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/front/server"
@@ -56,7 +57,7 @@ func mayExist(path string) bool {
 func Paths(dir string) []string {
 	paths := []string{filepath.Join(dir, storeDir)}
 	for _, name := range []string{keyFile, config.TokenName, auditHeadFile, passwordFile} {
-		paths = append(paths, filepath.Join(dir, name), filepath.Join(dir, name+".new"))
+		paths = append(paths, filepath.Join(dir, name), filepath.Join(dir, name+durable.Draft))
 	}
 	return paths
 }

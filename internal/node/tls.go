@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/durable"
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/core"
@@ -80,7 +81,7 @@ func (n *Node) saveAuthorities() {
 			if bytes.Equal(text, saved) || all.Current == nil {
 				continue
 			}
-			if err := writeDurably(n.cfg.Dir, authority.File, text); err != nil {
+			if err := durable.WriteFile(filepath.Join(n.cfg.Dir, authority.File), text); err != nil {
 				n.log.Warn("the authority's certificate is not saved for `quord ca --dir`", "error", err)
 			} else {
 				saved = text

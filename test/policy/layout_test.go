@@ -40,6 +40,7 @@ var shellLayers = []string{"front", "node", "cli"}
 
 // exceptions lists the packages of another kind than their layer.
 var exceptions = map[string]kind{
+	"internal/base/durable":             shell,
 	"internal/base/loop":                shell,
 	"internal/storage/store":            shell,
 	"internal/storage/store/fileguard":  shell,

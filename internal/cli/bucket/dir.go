@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/quorddb/quord/internal/base/durable"
 )
 
 // Dir is a directory as a Bucket. Only the owner may read its files.
@@ -26,21 +28,7 @@ func (d Dir) Put(_ context.Context, name string, data []byte) error {
 	if err := makeDir(filepath.Dir(file)); err != nil {
 		return err
 	}
-	_ = os.Remove(file + Unfinished) // an earlier try may have left it
-	f, err := os.OpenFile(file+Unfinished, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return err
-	}
-	if _, err = f.Write(data); err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err == nil {
-		err = os.Rename(f.Name(), file)
-	}
-	if err != nil {
-		return errors.Join(err, os.Remove(f.Name()))
-	}
-	return syncDir(filepath.Dir(file))
+	return durable.Replace(file, Unfinished, durable.Bytes(data))
 }
 
 // makeDir is like os.MkdirAll, and makes the new directories durable.
@@ -56,15 +44,7 @@ func makeDir(dir string) error {
 	if err := os.Mkdir(dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	return syncDir(parent)
-}
-
-func syncDir(dir string) error {
-	f, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
+	return durable.Sync(parent)
 }
 
 // Get implements Bucket.

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/durable"
 	"github.com/quorddb/quord/internal/cli/lineage"
 	"github.com/quorddb/quord/internal/cli/redisconf"
 	"github.com/quorddb/quord/internal/cli/tempdir"
@@ -91,7 +92,7 @@ func OpenDir(path string, files redisconf.Files) (_ *Dir, err error) {
 		err = d.beginLineage()
 	}
 	if err == nil {
-		err = syncPath(path)
+		err = durable.Sync(path)
 	}
 	if err == nil && !retired {
 		d.ownRuns = d.runs()
@@ -162,7 +163,7 @@ func (d *Dir) planImport() error {
 		err = d.deleteNode()
 	}
 	importing := filepath.Join(d.Path, importingFile)
-	return errors.Join(err, os.WriteFile(importing, nil, 0o600), syncPath(importing), d.lock.Sync())
+	return errors.Join(err, os.WriteFile(importing, nil, 0o600), durable.Sync(importing), d.lock.Sync())
 }
 
 // claim records the names of the files of Redis for a new node, and refuses other names for an existing one. Instances of Redis may share
@@ -170,7 +171,7 @@ func (d *Dir) planImport() error {
 func (d *Dir) claim() error {
 	path, now := filepath.Join(d.Path, namesFile), d.redis.Files
 	if !node.Exists(d.Path) {
-		return errors.Join(os.WriteFile(path, []byte(d.redis.names()), 0o600), syncPath(path), d.lock.Sync())
+		return errors.Join(os.WriteFile(path, []byte(d.redis.names()), 0o600), durable.Sync(path), d.lock.Sync())
 	}
 	then, err := readNames(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -246,12 +247,4 @@ func exists(path string) (bool, error) {
 		return false, nil
 	}
 	return err == nil, err
-}
-
-func syncPath(path string) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
 }

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/quorddb/quord/internal/base/durable"
 	"github.com/quorddb/quord/internal/cli/lineage"
 	"github.com/quorddb/quord/internal/node"
 )
@@ -28,7 +29,7 @@ func (m *writeMark) set(mark lineage.Mark) error {
 		return node.WithdrawMark(m.dir)
 	}
 	path := filepath.Join(m.dir, node.MarkFile)
-	if err := errors.Join(os.WriteFile(path, []byte(mark), 0o600), syncPath(path)); err != nil {
+	if err := errors.Join(os.WriteFile(path, []byte(mark), 0o600), durable.Sync(path)); err != nil {
 		return err
 	}
 	m.mark = mark

@@ -16,6 +16,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/quorddb/quord/internal/base/durable"
 	"github.com/quorddb/quord/internal/cli/lineage"
 	"github.com/quorddb/quord/internal/cli/rdbsave"
 	"github.com/quorddb/quord/internal/front/operator"
@@ -131,7 +132,7 @@ func (d *Dir) replace(keep []string, drafts map[string]string, log *slog.Logger)
 		if drafts[name] == "" {
 			continue
 		}
-		if err := errors.Join(d.rename(r.at(drafts[name]), r.at(name)), syncPath(filepath.Dir(r.at(name)))); err != nil {
+		if err := errors.Join(d.rename(r.at(drafts[name]), r.at(name)), durable.Sync(filepath.Dir(r.at(name)))); err != nil {
 			return err
 		}
 	}
@@ -169,11 +170,7 @@ func (w draftWriter) draftAOF(base, manifest string) error {
 
 // record replaces a file in the node's directory, durably and in one step.
 func (d *Dir) record(name, text string) error {
-	path := filepath.Join(d.Path, name)
-	if err := errors.Join(os.WriteFile(path+".new", []byte(text), 0o600), syncPath(path+".new")); err != nil {
-		return err
-	}
-	return errors.Join(os.Rename(path+".new", path), syncPath(d.Path))
+	return durable.WriteFile(filepath.Join(d.Path, name), []byte(text))
 }
 
 // markIn returns the mark of an RDB file if savedFile or fetchedFile lists it, and otherwise "".

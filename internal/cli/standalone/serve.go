@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/quorddb/quord/internal/base/durable"
 	"github.com/quorddb/quord/internal/cli/lineage"
 	"github.com/quorddb/quord/internal/cli/redisconf"
 	"github.com/quorddb/quord/internal/node"
@@ -114,7 +115,7 @@ func RenameLastSave(path string, log *slog.Logger) {
 	}
 	suffix := r.freeSuffix(servedSuffix, names)
 	for _, name := range names {
-		if err := errors.Join(os.Rename(r.at(name), r.at(name+suffix)), syncPath(filepath.Dir(r.at(name)))); err != nil {
+		if err := errors.Join(os.Rename(r.at(name), r.at(name+suffix)), durable.Sync(filepath.Dir(r.at(name)))); err != nil {
 			log.Warn("`quord serve` does not renew this file, and cannot rename it: move it away, and use `quord backup`", "error", err)
 			continue
 		}

@@ -10,7 +10,9 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 
+	"github.com/quorddb/quord/internal/base/durable"
 	"github.com/quorddb/quord/internal/base/textfile"
 )
 
@@ -46,7 +48,7 @@ func create(name string, mode os.FileMode, block string, content []byte) error {
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(pem.Encode(f, &pem.Block{Type: block, Bytes: content}), f.Sync(), f.Close()); err != nil {
+	if err := errors.Join(pem.Encode(f, &pem.Block{Type: block, Bytes: content}), f.Sync(), f.Close(), durable.Sync(filepath.Dir(name))); err != nil {
 		return errors.Join(err, os.Remove(name))
 	}
 	return nil

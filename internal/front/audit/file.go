@@ -10,6 +10,8 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
+
+	"github.com/quorddb/quord/internal/base/durable"
 )
 
 // output is the file or the stream of a log.
@@ -45,7 +47,7 @@ func openOutput(path string) (o *output, last Link, err error) {
 	if err = syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); errors.Is(err, syscall.EWOULDBLOCK) {
 		err = fmt.Errorf("another node writes to %s: each needs a file of its own", path)
 	} else if last, err = lastLine(f); err == nil { // some file systems have no locks
-		err = syncDir(filepath.Dir(path))
+		err = durable.Sync(filepath.Dir(path))
 	}
 	if err != nil {
 		return nil, Link{}, errors.Join(err, f.Close())
@@ -137,20 +139,5 @@ func readHead(path string) (head Link, err error) {
 
 // writeHead replaces that file.
 func writeHead(path string, head Link) error {
-	f, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	if err := errors.Join(json.NewEncoder(f).Encode(head), f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	return errors.Join(os.Rename(f.Name(), path), syncDir(filepath.Dir(path)))
-}
-
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
+	return durable.Replace(path, durable.Draft, func(w io.Writer) error { return json.NewEncoder(w).Encode(head) })
 }
