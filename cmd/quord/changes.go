@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -84,7 +85,7 @@ func (a *app) timeFlag(cmd *cobra.Command, name, value string) (time.Time, error
 	if !cmd.Flags().Changed(name) {
 		return time.Time{}, nil
 	}
-	t, err := a.parseTime(value, time.Now())
+	t, err := moment.ParseLocal(value, time.Now(), os.LookupEnv)
 	if err != nil {
 		return t, usagef("--%s %.100q: %w", name, value, err)
 	}

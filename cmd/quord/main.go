@@ -29,7 +29,6 @@ const (
 func main() {
 	hideSecretArgs()
 	abortOnCrash()
-	useLocalZone()
 	a := app{in: os.Stdin, out: os.Stdout, err: os.Stderr, environ: os.Environ(), open: openNode, atShell: typedAtShell()}
 	a.screen = watchedTerminal()
 	if isTerminal(a.out) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"regexp"
 	"strings"
 	"time"
@@ -46,7 +47,7 @@ func (a *app) parseMoment(text string, now time.Time) (m archive.Moment, err err
 	if p, err := history.ParsePosition(strings.TrimSpace(text)); err == nil {
 		return archive.Moment{Before: &p}, nil
 	}
-	if m.Time, err = a.parseTime(text, now); err != nil {
+	if m.Time, err = moment.ParseLocal(text, now, os.LookupEnv); err != nil {
 		return m, usagef("--at %.100q: %w; or a position of `quord changes`, or latest", text, err)
 	}
 	if m.Time.After(now.Add(24*time.Hour)) || m.Time.Unix() <= 0 { // the cluster's clocks may be ahead of this one

@@ -153,9 +153,6 @@ func parseZone(name string, now time.Time) (_ *time.Location, abbreviation strin
 	case "":
 		return now.Location(), "", nil
 	case "z", "utc", "gmt":
-		if local, ahead := now.Zone(); ahead != 0 && strings.EqualFold(name, local) { // as with TZ=UTC-8
-			return nil, "", fmt.Errorf("the variable TZ calls the local zone %s too: want %s for that one, or +00:00", local, now.Format("-07:00"))
-		}
 		return time.UTC, "", nil
 	}
 	if m := offset.FindStringSubmatch(name); m != nil && number(m[2]) <= 14 {

@@ -104,30 +104,26 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-func withTZ(value string) (*time.Location, error) {
-	return Local(func(name string) (string, bool) { return map[string]string{"TZ": value}[name], name == "TZ" })
-}
-
-// A time without a zone is that of the user's clock, however TZ names its zone.
-func TestTheLocalZone(t *testing.T) {
-	for tz, want := range map[string]string{
-		"": "14:02 14:02", "UTC": "14:02 14:02", ":Europe/Berlin": "13:02 12:02", "CET-1CEST,M3.5.0,M10.5.0/3": "13:02 12:02",
-		"JST-9": "05:02 05:02", "<+0530>-5:30": "08:32 08:32", "UTC+3": "17:02 17:02", "AEST-10AEDT,M10.1.0,M4.1.0/3": "03:02 04:02",
+// A local zone that could not be loaded must not pass for UTC: a restore would be hours off.
+func TestAZoneThatWasNotLoaded(t *testing.T) {
+	const unset = "unset"
+	for _, c := range []struct{ tz, text, refusal string }{
+		{unset, "14:02", "no time zone"},
+		{unset, "2026-01-05 14:02", "no time zone"},
+		{"Europe/Berln", "yesterday 14:02", "unknown zone"},
+		{"JST-9", "14:02", "unknown zone"},
+		{"UTC-8", "Mon Jan  5 14:02:00 UTC 2026", "want an offset"},
+		{"UTC-8", "14:02 +08:00", ""},
+		{"UTC0", "14:02 UTC", ""},
+		{unset, "14:02 Europe/Berlin", ""},
+		{unset, "10 minutes ago", ""},
+		{"", "14:02", ""},
+		{":UTC", "14:02", ""},
 	} {
-		zone, err := withTZ(tz)
-		winter, _ := Parse("2026-01-05 14:02", now(t).In(zone))
-		summer, _ := Parse("2026-07-05 14:02", now(t).In(zone))
-		if got := winter.UTC().Format("15:04 ") + summer.UTC().Format("15:04"); got != want || err != nil {
-			t.Errorf("TZ=%s: 14:02 in January and July is %s UTC, %v; want %s", tz, got, err, want)
+		got, err := ParseLocal(c.text, now(t).UTC(), func(string) (string, bool) { return strings.TrimPrefix(c.tz, unset), c.tz != unset })
+		want, _ := Parse(c.text, now(t).UTC())
+		if c.refusal == "" && (err != nil || !got.Equal(want)) || c.refusal != "" && (err == nil || !strings.Contains(err.Error(), c.refusal)) {
+			t.Errorf("TZ=%s: %q is %v, %v; want %q", c.tz, c.text, got, err, c.refusal)
 		}
-	}
-	for _, tz := range []string{"Europe/Berln", "Europe/Berlin1", `"Europe/Berlin"`, "CEST", "+02:00", "/no/such/file", "Local"} {
-		if zone, err := withTZ(tz); err == nil {
-			t.Errorf("TZ=%s is %v", tz, zone)
-		}
-	}
-	zone, _ := withTZ("UTC-8")
-	if got, err := Parse("Tue Jan  5 14:02:00 UTC 2027", now(t).In(zone)); err == nil || !strings.Contains(err.Error(), "+08:00") {
-		t.Errorf("the output of date with TZ=UTC-8 is %v, %v", got, err)
 	}
 }
