@@ -21,12 +21,7 @@ func (a *app) ca() *cobra.Command {
 			"Run this on a node, or compare the fingerprint with the one in a node's log. If the node requires TLS, the certificate comes from\n" +
 			"its directory: that of the YAML file in --addr, of QUORD_DIR, or the default one. --dir names another, and needs no connection.",
 		Example: "  quord ca > ca.pem\n  redis-cli --tls --cacert ca.pem",
-		Args: func(cmd *cobra.Command, given []string) error {
-			if len(given) > 0 {
-				return usagef("unknown verb %q: allowed are %s", given[0], verbs(cmd))
-			}
-			return nil
-		},
+		Args:    unknownVerb,
 	}
 	t := a.targetFlags(cmd)
 	var dir string

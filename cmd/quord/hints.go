@@ -28,13 +28,8 @@ func (a *app) hints() *cobra.Command {
 		Long: "A node without a leader acknowledges a write to an always-writable keyspace, and stores it as a hint. Its tablet rejects\n" +
 			"the hint if it fails at the merge, for example with WRONGTYPE, or comes more than a week late. The tablet keeps it until\n" +
 			"it is exported or dropped.",
-		Args: cobra.ArbitraryArgs,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) > 0 {
-				return usagef("unknown verb %q: allowed are %s", args[0], verbs(cmd))
-			}
-			return usagef("a verb is missing: allowed are %s", verbs(cmd))
-		},
+		Args: unknownVerb,
+		RunE: missingVerb,
 	}
 	cmd.AddCommand(a.hintsList(), a.hintsExport(), a.hintsDrop())
 	return cmd

@@ -27,13 +27,8 @@ func (a *app) keyspace() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "keyspace",
 		Short: "Policies for the keys with a prefix, or of a database",
-		Args:  cobra.ArbitraryArgs,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) > 0 {
-				return usagef("unknown verb %q: allowed are %s", args[0], verbs(cmd))
-			}
-			return usagef("a verb is missing: allowed are %s", verbs(cmd))
-		},
+		Args:  unknownVerb,
+		RunE:  missingVerb,
 	}
 	cmd.AddCommand(a.keyspaceList(), a.keyspaceSet(), a.keyspaceDelete())
 	return cmd

@@ -18,13 +18,8 @@ func (a *app) ledger() *cobra.Command {
 		Short: "Prefixes whose keys take only signed writes",
 		Long: "A ledger keeps all versions of its keys, each signed by its writer. `quord sign` writes one, `quord history` lists them,\n" +
 			"`quord receipt` issues a proof, and `quord verify` checks that without the cluster.",
-		Args: cobra.ArbitraryArgs,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) > 0 {
-				return usagef("unknown verb %q: allowed are %s", args[0], verbs(cmd))
-			}
-			return usagef("a verb is missing: allowed are %s", verbs(cmd))
-		},
+		Args: unknownVerb,
+		RunE: missingVerb,
 	}
 	cmd.AddCommand(a.ledgerAdd(), a.ledgerList(), a.ledgerKeygen(), a.ledgerTrust(),
 		a.ledgerWriter("allow", "Allow a writer, by the file of its public key", "is allowed"),

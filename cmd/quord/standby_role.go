@@ -24,13 +24,8 @@ func (a *app) standbyRole() *cobra.Command {
 		Short: "Keep a second cluster ready, and switch over to it",
 		Long: "A standby follows the archive that `quord backup --follow` writes, and answers READONLY to the writes of clients\n" +
 			"until it is promoted.",
-		Args: cobra.ArbitraryArgs,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) > 0 {
-				return usagef("unknown verb %q: allowed are %s", args[0], verbs(cmd))
-			}
-			return usagef("a verb is missing: allowed are %s", verbs(cmd))
-		},
+		Args: unknownVerb,
+		RunE: missingVerb,
 	}
 	cmd.AddCommand(a.standbyFollow(), a.standbyPromote())
 	return cmd

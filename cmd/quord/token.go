@@ -25,13 +25,8 @@ func (a *app) token() *cobra.Command {
 		Short: "Tokens with which new nodes join",
 		Long: "A new node needs a join token, unless it is on loopback and there is no password: `quord serve --join ... --token-file FILE`,\n" +
 			"or QUORD_TOKEN. Nodes that have joined do not need it any more.",
-		Args: cobra.ArbitraryArgs,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) > 0 {
-				return usagef("unknown verb %q: allowed are %s", args[0], verbs(cmd))
-			}
-			return usagef("a verb is missing: allowed are %s", verbs(cmd))
-		},
+		Args: unknownVerb,
+		RunE: missingVerb,
 	}
 	cmd.AddCommand(a.tokenNew(), a.tokenList(), a.tokenRevoke())
 	return cmd

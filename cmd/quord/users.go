@@ -20,13 +20,8 @@ func (a *app) users() *cobra.Command {
 		Use:   "users",
 		Short: "Load users from a file, or print them",
 		Long:  "The file has the form of Redis' users.acl. ACL SETUSER and ACL DELUSER change single users.",
-		Args:  cobra.ArbitraryArgs,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) > 0 {
-				return usagef("unknown verb %q: allowed are %s", args[0], verbs(cmd))
-			}
-			return usagef("a verb is missing: allowed are %s", verbs(cmd))
-		},
+		Args:  unknownVerb,
+		RunE:  missingVerb,
 	}
 	cmd.AddCommand(a.usersLoad(), a.usersDump())
 	return cmd
