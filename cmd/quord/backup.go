@@ -268,7 +268,7 @@ func (a *app) verifyBackup() *cobra.Command {
 		}
 		fmt.Fprintf(a.out, "%s is intact: %s\n", b.Path(), backupText(b))
 		if content.Indexes > 0 {
-			fmt.Fprintf(a.out, "it defines %s\n", indexesText(content.Indexes))
+			fmt.Fprintf(a.out, "it defines %s\n", plural(content.Indexes, "index"))
 		}
 		for _, r := range moments {
 			fmt.Fprintf(a.out, "the changes are intact from %v\n", r)

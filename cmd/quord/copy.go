@@ -87,9 +87,6 @@ func noIndexesFlag(cmd *cobra.Command, into *bool) {
 	cmd.Flags().BoolVar(into, "no-indexes", false, "leave out the definitions of the search indexes")
 }
 
-// indexesText returns "1 index" or "2 indexes".
-func indexesText(n int64) string { return strings.Replace(plural(n, "index"), "xs", "xes", 1) }
-
 // writeFile creates a file, or replaces it once write has succeeded. Two commands that write the same file have different drafts.
 func writeFile(path string, write func(io.Writer) error) error {
 	return durable.Replace(path, fmt.Sprint(".part", rand.Uint32()), write)
@@ -118,13 +115,13 @@ func (a *app) copied(t *target, what string, p *migrate.Progress, dryRun bool) e
 	}
 	line := would + what + " " + plural(copied, "key")
 	if p.Libraries > 0 {
-		line += " and " + strings.Replace(plural(p.Libraries, "library"), "ys", "ies", 1) + " of functions"
+		line += " and " + plural(p.Libraries, "library") + " of functions"
 	}
 	if p.Indexes > 0 {
-		line += " and " + indexesText(p.Indexes)
+		line += " and " + plural(p.Indexes, "index")
 	}
 	if len(omitted) > 0 {
-		line += fmt.Sprintf("; %somitted %s", would, indexesText(int64(len(omitted))))
+		line += fmt.Sprintf("; %somitted %s", would, plural(int64(len(omitted)), "index"))
 	}
 	if p.Expired > 0 {
 		line += fmt.Sprintf("; %s had expired", plural(p.Expired, "key"))

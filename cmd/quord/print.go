@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"github.com/quorddb/quord/internal/base/noun"
 	"github.com/quorddb/quord/internal/base/visible"
 )
 
@@ -62,13 +63,7 @@ func orDash(s string) string {
 	return s
 }
 
-// plural returns "1 node" or "2 nodes".
-func plural[N int | int64](n N, what string) string {
-	if n == 1 {
-		return fmt.Sprintf("%d %s", n, what)
-	}
-	return fmt.Sprintf("%d %ss", n, what)
-}
+func plural[N int | int64](n N, what string) string { return noun.Count(n, what) }
 
 // progress is a status line on a terminal that is updated in place. If the output is not a terminal, it is disabled.
 // Lines written with Write appear above the status line. It is safe for concurrent use.

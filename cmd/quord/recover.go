@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorddb/quord/internal/base/noun"
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/node"
 	"github.com/quorddb/quord/internal/replica/recovery"
@@ -132,12 +133,7 @@ func (a *app) recoverDirs(s *node.Survivors, yes, force bool) (recoveryResult, e
 	return out, nil
 }
 
-func countHas(n int, what string) string {
-	if n == 1 {
-		return "1 " + what + " has"
-	}
-	return fmt.Sprintf("%d %ss have", n, what)
-}
+func countHas(n int, what string) string { return noun.Phrase(n, what+" has", what+"s have") }
 
 func describeRecovery(s *node.Survivors) recoveryResult {
 	out := recoveryResult{Cluster: s.Plan.From.String(), DryRun: true}

@@ -340,10 +340,10 @@ func (r *restoring) print(result restoredJSON) error {
 		what = append(what, plural(result.Scripts, "script"))
 	}
 	if result.Libraries > 0 {
-		what = append(what, strings.Replace(plural(result.Libraries, "library"), "ys", "ies", 1)+" of functions")
+		what = append(what, plural(result.Libraries, "library")+" of functions")
 	}
 	if result.Indexes > 0 {
-		what = append(what, indexesText(result.Indexes))
+		what = append(what, plural(result.Indexes, "index"))
 	}
 	line := fmt.Sprintf("restored %s from %s", strings.Join(what, ", "), result.Path)
 	if r.DryRun {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/quorddb/quord/internal/base/noun"
 	"github.com/quorddb/quord/internal/sim"
 )
 
@@ -291,16 +292,8 @@ func (v *worldVerb) one(ctx context.Context, opts sim.Options) (*sim.Result, err
 	}
 	fmt.Fprintf(v.out, "seed %d  trace %016x  %s virtual in %s (%.0f times real time)  %s, %d uncertain, %d refused  %s  ring judged %d times  settled in %s  %s\n",
 		res.Seed, res.Trace, res.Virtual.Round(time.Second), took.Round(time.Millisecond), res.Virtual.Seconds()/took.Seconds(),
-		plural(res.Ops, "operation"), res.Uncertain, res.Refused, faultCounts(res.Faults), res.RingChecks, res.Settled.Round(time.Millisecond), verdict)
+		noun.Count(res.Ops, "operation"), res.Uncertain, res.Refused, faultCounts(res.Faults), res.RingChecks, res.Settled.Round(time.Millisecond), verdict)
 	return res, nil
-}
-
-// plural formats a number with its noun, such as "1 fault" or "2 faults".
-func plural(n int, what string) string {
-	if n == 1 {
-		return "1 " + what
-	}
-	return fmt.Sprintf("%d %ss", n, what)
 }
 
 func faultCounts(faults map[string]int) string {
@@ -313,7 +306,7 @@ func faultCounts(faults map[string]int) string {
 	if total == 0 {
 		return "no faults"
 	}
-	return fmt.Sprintf("%s (%s)", plural(total, "fault"), strings.Join(parts, ", "))
+	return fmt.Sprintf("%s (%s)", noun.Count(total, "fault"), strings.Join(parts, ", "))
 }
 
 // explain prints the events that led to a violation, after trying to reduce the number of faults.
@@ -333,7 +326,7 @@ func (v *worldVerb) explain(ctx context.Context, opts, planned sim.Options, res 
 		v.show(fmt.Sprintf("seed %d: looking for less: %d faults, run %d", res.Seed, faults, runs))
 	})
 	v.show("")
-	say("of %s this is enough (found in %s):", plural(len(res.Plan), "fault"), plural(least.Runs, "run"))
+	say("of %s this is enough (found in %s):", noun.Count(len(res.Plan), "fault"), noun.Count(least.Runs, "run"))
 	for _, f := range least.Plan {
 		say("  %s at %s, for %s", f.Kind, least.When(f), f.For)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/noun"
 	"github.com/quorddb/quord/internal/cluster/membership"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/cluster/ring"
@@ -15,7 +16,6 @@ import (
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/replica/survey"
 	"github.com/quorddb/quord/internal/replica/tablet"
-	"github.com/quorddb/quord/internal/serving"
 	"github.com/quorddb/quord/internal/serving/census"
 	"github.com/quorddb/quord/internal/serving/clocks"
 	"github.com/quorddb/quord/internal/serving/disks"
@@ -440,4 +440,4 @@ func (c *Core) splitWorker() admin.Worker {
 	return d
 }
 
-var plural = serving.Plural
+var plural = noun.Phrase[int]

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/quorddb/quord/internal/base/noun"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/core"
@@ -38,7 +39,7 @@ func (b *backend) moveKeys(ctx context.Context, change operator.KeyspaceChange) 
 	case err != nil:
 		return "", fmt.Errorf("%w. Nothing has changed", err)
 	case change.DryRun:
-		return fmt.Sprintf("would change it, and move %s with %d bytes", keysText(found.Keys), found.Bytes), nil
+		return fmt.Sprintf("would change it, and move %s with %d bytes", noun.Count(found.Keys, "key"), found.Bytes), nil
 	}
 	if err := b.propose(ctx, registry.Command{BeginMove: &found.Begin}); err != nil {
 		return "", err
@@ -91,11 +92,4 @@ func released(l *slot.Layout, change operator.KeyspaceChange) []string {
 		return []string{prefix}
 	}
 	return nil
-}
-
-func keysText(n int64) string {
-	if n == 1 {
-		return "1 key"
-	}
-	return fmt.Sprintf("%d keys", n)
 }

@@ -7,7 +7,6 @@ package serving
 import (
 	"errors"
 	"math/rand/v2"
-	"strconv"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/eventlog"
@@ -101,14 +100,6 @@ func (h *Host) Rank(g *tablet.Group) int {
 func (h *Host) LeadsSystem() bool {
 	g := h.Replica(System)
 	return g != nil && g.Serving()
-}
-
-// Plural returns a number with a noun.
-func Plural(n int, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return strconv.Itoa(n) + " " + many
 }
 
 // Service is a feature with timers or messages of its own.

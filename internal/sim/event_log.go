@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/quorddb/quord/internal/base/noun"
 )
 
 // maxLogLines bounds the number of lines that an eventLog keeps: the newest.
@@ -67,13 +69,7 @@ func clock(at time.Duration) string {
 	return fmt.Sprintf("%3d:%02d.%03d", ms/60_000, ms/1000%60, ms%1000)
 }
 
-// plural returns "1 node", "2 nodes".
-func plural(n int, what string) string {
-	if n == 1 {
-		return "1 " + what
-	}
-	return fmt.Sprintf("%d %ss", n, what)
-}
+var plural = noun.Count[int]
 
 // attributes formats the attributes of a core's event.
 func attributes(attrs []any) string {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/noun"
 	"github.com/quorddb/quord/internal/cli/keycopy"
 )
 
@@ -161,10 +162,4 @@ func (p *Progress) count(k *keycopy.Key) {
 	p.show(line)
 }
 
-// plural returns "1 key" or "2 keys".
-func plural(n int64, what string) string {
-	if n == 1 {
-		return "1 " + what
-	}
-	return fmt.Sprintf("%d %ss", n, what)
-}
+var plural = noun.Count[int64]

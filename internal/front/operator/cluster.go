@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/noun"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -165,7 +166,7 @@ func (c call) leaveDryRun(ctx context.Context) (string, error) {
 	for _, n := range ring.Nodes {
 		if n.ID == id {
 			return fmt.Sprintf("node %s would hand over its replicas of %s, of which it leads %d, and stop%s%s",
-				id, tabletsText(n.Holds), n.Leads, afterLeaving(ring, id), filled), nil
+				id, noun.Count(n.Holds, "tablet"), n.Leads, afterLeaving(ring, id), filled), nil
 		}
 	}
 	return "", fmt.Errorf("the ring does not know this node, %s", id)

@@ -29,12 +29,3 @@ func TestAfterLeaving(t *testing.T) {
 		}
 	}
 }
-
-// A new cluster has one tablet, and the answers about it use the singular.
-func TestTabletsText(t *testing.T) {
-	for n, want := range map[int]string{0: "0 tablets", 1: "1 tablet", 16: "16 tablets"} {
-		if got := tabletsText(n); got != want {
-			t.Errorf("%d: %q, want %q", n, got, want)
-		}
-	}
-}

@@ -10,6 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/duration"
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/base/noun"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -143,9 +144,9 @@ func (c call) setTime(ctx context.Context) (string, error) {
 		return first == nil || ctx.Err() == nil
 	})
 	if first != nil {
-		return "", fmt.Errorf("the time of %d of %s was set; the first of the others answered: %v", done, tabletsText(tablets), first)
+		return "", fmt.Errorf("the time of %d of %s was set; the first of the others answered: %v", done, noun.Count(tablets, "tablet"), first)
 	}
-	return fmt.Sprintf("the time of %s was set; it was up to %s", tabletsText(done), admin.FormatAhead(farthest)), nil
+	return fmt.Sprintf("the time of %s was set; it was up to %s", noun.Count(done, "tablet"), admin.FormatAhead(farthest)), nil
 }
 
 func (c call) setTimeDryRun(ctx context.Context) (string, error) {
@@ -153,13 +154,5 @@ func (c call) setTimeDryRun(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("would set the time of %s anew; it is up to %s", tabletsText(c.cfg.NewHost().Slots().Len()), admin.FormatAhead(status.Time.AheadMillis)), nil
-}
-
-// tabletsText returns a number of tablets with its noun.
-func tabletsText(n int) string {
-	if n == 1 {
-		return "1 tablet"
-	}
-	return fmt.Sprintf("%d tablets", n)
+	return fmt.Sprintf("would set the time of %s anew; it is up to %s", noun.Count(c.cfg.NewHost().Slots().Len(), "tablet"), admin.FormatAhead(status.Time.AheadMillis)), nil
 }

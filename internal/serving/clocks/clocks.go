@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/noun"
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/replica/tablet"
 	"github.com/quorddb/quord/internal/replica/tabletime"
@@ -83,7 +84,7 @@ func (c *Clocks) Explain(out *admin.Status) {
 	}
 	if out.Time.Tablets > 0 {
 		out.Why = append(out.Why, fmt.Sprintf("the time of %s, by which keys expire, is up to %s: %s",
-			serving.Plural(out.Time.Tablets, "tablet", "tablets"), admin.FormatAhead(out.Time.AheadMillis), remedy(out.Time.AheadMillis)))
+			noun.Count(out.Time.Tablets, "tablet"), admin.FormatAhead(out.Time.AheadMillis), remedy(out.Time.AheadMillis)))
 	}
 }
 

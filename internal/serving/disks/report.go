@@ -8,9 +8,9 @@ import (
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/noun"
 	"github.com/quorddb/quord/internal/cluster/membership"
 	"github.com/quorddb/quord/internal/cluster/wire"
-	"github.com/quorddb/quord/internal/serving"
 )
 
 // diskOf returns the disk in a member's latest status, or the zero value if the member is not connected.
@@ -53,7 +53,7 @@ func Explain(out *admin.Status, members *membership.Membership, describe func(id
 		if n := givenUp[m.ID]; n > 0 {
 			out.Warnings = append(out.Warnings, fmt.Sprintf("%s has given up %s, because its disk was full, or it was down when a full one needed it. "+
 				"Once it has room, `quord set weight %s=%v` gives it its share again",
-				describe(m.ID), serving.Plural(n, "tablet", "tablets"), m.ID.Short(), m.Weight))
+				describe(m.ID), noun.Count(n, "tablet"), m.ID.Short(), m.Weight))
 		}
 		if d := diskOf(members, m.ID); IsFull(d) && d.Data > 0 && len(all) > reg.Settings().Replicas {
 			out.Workers = append(out.Workers, admin.Worker{Name: "relieve a disk", State: "waiting", Why: fmt.Sprintf(

@@ -13,11 +13,11 @@ import (
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/noun"
 	"github.com/quorddb/quord/internal/cluster/links"
 	"github.com/quorddb/quord/internal/cluster/placement"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/cluster/wire"
-	"github.com/quorddb/quord/internal/serving"
 )
 
 const (
@@ -105,7 +105,7 @@ func (r *Report) Explain(out *admin.Status, targets *placement.Map) {
 	}
 	zones := r.Registry.Settings().LeaderZones
 	if r.ledOutside > 0 {
-		warn("%s led outside the leader zones (%s), until a replica there is up to date and stays connected", serving.Plural(r.ledOutside, "tablet is", "tablets are"), zones)
+		warn("%s led outside the leader zones (%s), until a replica there is up to date and stays connected", noun.Phrase(r.ledOutside, "tablet is", "tablets are"), zones)
 	}
 	if !r.master.IsZero() {
 		warn("the Sentinels name %s as the master, which is outside the leader zones (%s): a restart of that node moves its clients", r.Describe(r.master), zones)

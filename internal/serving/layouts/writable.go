@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/noun"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/redis/command"
@@ -99,11 +100,11 @@ func (w *writableKeyspaces) removeStamps(node *serving.Host) {
 // prefix, because all users get the same warnings.
 func ExplainWritable(out *admin.Status, l *slot.Layout) {
 	if out.RejectedHints > 0 {
-		out.Warnings = append(out.Warnings, serving.Plural(int(out.RejectedHints), "hint was", "hints were")+
+		out.Warnings = append(out.Warnings, noun.Phrase(int(out.RejectedHints), "hint was", "hints were")+
 			" acknowledged, and could not be merged: see `quord hints list`, then `export` or `drop` them")
 	}
 	if out.LostHints > 0 {
-		out.Warnings = append(out.Warnings, serving.Plural(int(out.LostHints), "further rejected hint is", "further rejected hints are")+
+		out.Warnings = append(out.Warnings, noun.Phrase(int(out.LostHints), "further rejected hint is", "further rejected hints are")+
 			" lost, because a tablet had no room for more")
 	}
 	inPhase := map[slot.Phase]int{}
@@ -111,11 +112,11 @@ func ExplainWritable(out *admin.Status, l *slot.Layout) {
 		inPhase[w.Phase]++
 	}
 	if n := inPhase[slot.Starting]; n > 0 {
-		out.Warnings = append(out.Warnings, serving.Plural(n, "keyspace is", "keyspaces are")+
+		out.Warnings = append(out.Warnings, noun.Phrase(n, "keyspace is", "keyspaces are")+
 			" not always writable yet, because some tablets have not confirmed the setting: see `quord keyspace list`")
 	}
 	if n := inPhase[slot.Draining]; n > 0 {
-		out.Warnings = append(out.Warnings, serving.Plural(n, "keyspace takes", "keyspaces take")+
+		out.Warnings = append(out.Warnings, noun.Phrase(n, "keyspace takes", "keyspaces take")+
 			" no new hints, and not every member has reported yet that it holds none: see `quord keyspace list`")
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/noun"
 	"github.com/quorddb/quord/internal/serving"
 )
 
@@ -73,11 +74,11 @@ func (c *Advice) Majority(unavailable int) string {
 		groups = append(groups, "the system group, which records the members,")
 	}
 	if len(bereft) > 0 {
-		groups = append(groups, serving.Plural(len(bereft), "tablet", "tablets")+" ("+tabletList(bereft)+")")
+		groups = append(groups, noun.Count(len(bereft), "tablet")+" ("+tabletList(bereft)+")")
 	}
 	elsewhere := unavailable - len(bereft)
 	if elsewhere > 0 {
-		groups = append(groups, "perhaps "+serving.Plural(elsewhere, "tablet", "tablets")+" that `quord status` at other nodes names")
+		groups = append(groups, "perhaps "+noun.Count(elsewhere, "tablet")+" that `quord status` at other nodes names")
 	}
 	verb := "have"
 	if len(groups) == 1 && len(bereft) <= 1 {

@@ -4,9 +4,9 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/quorddb/quord/internal/base/noun"
 	"github.com/quorddb/quord/internal/cluster/placement"
 	"github.com/quorddb/quord/internal/cluster/registry"
-	"github.com/quorddb/quord/internal/serving"
 )
 
 // ReachesData returns nil if the node reaches a majority of every tablet's replicas. A node with a majority of the members needs
@@ -41,7 +41,7 @@ func (c *Advice) ReachesData(joined error) error {
 		return nil
 	}
 	return fmt.Errorf("this node is connected to %d of %d other members, and reaches no majority of the replicas of %s",
-		live-1, live-1+lost+down, serving.Plural(missing, "tablet", "tablets"))
+		live-1, live-1+lost+down, noun.Count(missing, "tablet"))
 }
 
 // reachesTablet reports whether a majority of a tablet's replicas is connected. Without a replica of its own, this node may know

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/noun"
 	"github.com/quorddb/quord/internal/cluster/registry"
-	"github.com/quorddb/quord/internal/serving"
 )
 
 // The replicas of a zone that stays away are replaced in the other zones, because a node fails more often than a second zone. One of those
@@ -33,7 +33,7 @@ func (c *Advice) InOneZone() (tablets int, warning string) {
 	}
 	return tablets, fmt.Sprintf("all nodes of %s have been down for more than %v, so the others take their replicas. The majority of %s then lies in one place, "+
 		"whose loss would stop them: bring these nodes back, or add nodes in another zone",
-		strings.Join(absent[:min(len(absent), maxNames)], " and of "), reg.Settings().ReplaceAfter, serving.Plural(tablets, "tablet", "tablets"))
+		strings.Join(absent[:min(len(absent), maxNames)], " and of "), reg.Settings().ReplaceAfter, noun.Count(tablets, "tablet"))
 }
 
 // absentZones names the zones that have absent members, and none that can hold replicas.

@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/noun"
 	"github.com/quorddb/quord/internal/cluster/placement"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/replica/survey"
@@ -132,11 +133,11 @@ func (r *Progress) checkReplicas(picture *survey.Summary) (copies int, err error
 	switch {
 	case missing > 0 && len(away) > 0:
 		return copies, fmt.Errorf("%s still to be copied to this node; the replicas of the silent %s are copied %v after it was last seen, or at once after `quord remove` or `quord replace`",
-			serving.Plural(missing, "replica is", "replicas are"), (&outage.Advice{Node: r.node}).Describe(away[0]), r.node.Members.Registry().Settings().ReplaceAfter)
+			noun.Phrase(missing, "replica is", "replicas are"), (&outage.Advice{Node: r.node}).Describe(away[0]), r.node.Members.Registry().Settings().ReplaceAfter)
 	case missing > 0:
-		return copies, fmt.Errorf("%s still to be copied to this node", serving.Plural(missing, "replica is", "replicas are"))
+		return copies, fmt.Errorf("%s still to be copied to this node", noun.Phrase(missing, "replica is", "replicas are"))
 	case behind > 0:
-		return 0, fmt.Errorf("%s yet to catch up", serving.Plural(behind, "replica of this node has", "replicas of this node have"))
+		return 0, fmt.Errorf("%s yet to catch up", noun.Phrase(behind, "replica of this node has", "replicas of this node have"))
 	}
 	return 0, nil
 }
