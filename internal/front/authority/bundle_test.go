@@ -2,6 +2,8 @@ package authority
 
 import (
 	"bytes"
+	"crypto/x509"
+	"encoding/pem"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -41,6 +43,29 @@ func TestADamagedBlockIsNamed(t *testing.T) {
 	}
 	if _, damage := parseBundle([]byte(key + other[:100])); damage == nil || !strings.Contains(damage.Error(), "in line 5 ") {
 		t.Errorf("the error is %v", damage)
+	}
+}
+
+// An editor's byte order mark must not cost a certificate, also in the middle of files that cat has joined.
+func TestFilesWithAByteOrderMark(t *testing.T) {
+	ca := must(New("test", start))
+	own := must(Issue(ca, []string{"node"}, start))
+	leaf := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: own.Certificate[0]}))
+	key := string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: must(x509.MarshalPKCS8PrivateKey(own.PrivateKey))}))
+	marked := func(text string) string { return "\ufeff" + strings.ReplaceAll(text, "\n", "\r\n") }
+	wide := func(text string) string { return "\xff\xfe" + strings.Join(strings.Split(text, ""), "\x00") + "\x00" }
+	issuer := Describe(ca).Certificate
+	for name, file := range map[string]struct{ chain, key string }{
+		"UTF-8":  {marked(leaf + issuer), marked(key)},
+		"UTF-16": {wide(leaf + issuer), wide(key)},
+		"joined": {marked(leaf) + marked(issuer), marked(leaf) + marked(key)},
+	} {
+		if all, damage := parseBundle([]byte(file.chain)); len(all) != 2 || damage != nil {
+			t.Errorf("%s: %d authorities, %v", name, len(all), damage)
+		}
+		if pair, err := KeyPair([]byte(file.chain), []byte(file.key)); len(pair.Certificate) != 2 || err != nil {
+			t.Errorf("%s: a chain of %d, %v", name, len(pair.Certificate), err)
+		}
 	}
 }
 

@@ -198,7 +198,7 @@ func TestSecretsStaySecret(t *testing.T) {
 // not keep a node from starting that is a member already.
 func TestJoinToken(t *testing.T) {
 	one, two := "quord1-"+strings.Repeat("01", 16), "quord1-"+strings.Repeat("02", 16)
-	files := machine{"one": one + "\n", "two": two, "f": "token-file: two"}
+	files := machine{"one": one + "\n", "two": "\ufeff" + two + "\r\n", "f": "token-file: two"}
 	for name, c := range map[string]struct {
 		environ, args []string
 		want          string
