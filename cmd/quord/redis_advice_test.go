@@ -98,3 +98,26 @@ func TestTheAdviceLoadsTheFile(t *testing.T) {
 		})
 	}
 }
+
+// A user who gives `quord import` the file that a warning names gets all its keys, also those of an increment.
+func TestTheAdviceAddsTheKeys(t *testing.T) {
+	const serve = "real-quord serve --dir . --addr 127.0.0.1:$PORT --peer-addr 127.0.0.1:0"
+	warning := regexp.MustCompile("`(quord import [^`]*)FILE`.*?file(?:=|\":\")([^\\s\"]+)")
+	for name, c := range map[string]struct{ first, then, ready string }{
+		"redis-server": {redisServer, redisServer, "* Ready to accept"},
+		"serve":        {redisServer + "--appendonly yes", serve, "quord: clients"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			f.serve(c.first, "OK", "MSET base spoiled increment spoiled own kept")
+			f.write("appendonlydir/appendonly.aof.2.base.aof", appendOnlyFile("SET base good"))
+			f.write("appendonlydir/appendonly.aof.2.incr.aof", appendOnlyFile("SET increment good"))
+			f.write("appendonlydir/appendonly.aof.manifest", "file appendonly.aof.2.base.aof seq 2 type b\nfile appendonly.aof.2.incr.aof seq 2 type i\n")
+			f.startUntil(c.then, c.ready)
+			for _, words := range warning.FindAllStringSubmatch(f.read(f.log), -1) {
+				f.run("real-"+words[1]+words[2]+" --addr 127.0.0.1:$PORT", 0, "")
+			}
+			f.want("[good good kept]", "MGET base increment own")
+		})
+	}
+}

@@ -93,7 +93,7 @@ func TestANodeThatHasServedIsNoTrial(t *testing.T) {
 		f.serve("redis-server"+args, "1", "GET n")
 		f.serve(realRedis+args, "2", "INCR n")
 		f.stop(f.startUntil("real-quord serve --dir . --addr 127.0.0.1:0 --peer-addr 127.0.0.1:0", "quord: clients"))
-		if !strings.Contains(f.read(f.log), "are not loaded") {
+		if !strings.Contains(f.read(f.log), "is not loaded") {
 			f.Errorf("no warning:\n%s", f.read(f.log))
 		}
 		f.run("redis-server"+args, 1, "each may have writes that the other lacks")
@@ -143,8 +143,8 @@ func TestAFetchedFile(t *testing.T) {
 	f.kill(n)
 	n = f.start(redisServer)
 	f.run(fetch+"elsewhere", 0, "")
-	if f.stop(n); !strings.Contains(f.read("dump.rdb"), "second") || f.read("dump.rdb.before-quord") != "" {
-		t.Errorf("the stop has not replaced the file:\n%s", f.read(f.log))
+	if f.stop(n); !strings.Contains(f.read("dump.rdb"), "second") || f.read("dump.rdb.before-quord") != outdated {
+		t.Errorf("the stop has not saved, or has not kept the file:\n%s", f.read(f.log))
 	}
 	f.write("dump.rdb", outdated)
 	f.run(redisServer, 1, "dump.rdb has other data")
@@ -344,11 +344,8 @@ func TestANodeThatHasSuspectedACopyStartsAgain(t *testing.T) {
 	_, err = fmt.Sscanf(runs[0], "quord-node/run-%d-%s", &number, &key)
 	f.must(err)
 	f.write(fmt.Sprintf("quord-node/run-%d-%s", number+1, key), "")
-	for _, warns := range []bool{true, false} {
+	for range 2 {
 		f.serve(redisServer, "2", "EXISTS saved unsaved")
-		if strings.Contains(f.read(f.log), "a copy") != warns {
-			t.Errorf("only the first start should tell what has happened:\n%s", f.read(f.log))
-		}
 	}
 }
 

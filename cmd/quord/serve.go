@@ -19,8 +19,8 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// closeWithin is the time limit for a graceful stop. After it the process ends anyway, because all acknowledged writes
-// are durable.
+// closeWithin is the time limit for a graceful stop, beside the last save of redis-server. After it the process ends anyway, because all
+// acknowledged writes are durable.
 const closeWithin = 30 * time.Second
 
 // leastMachine is the memory that a node with the least --memory needs under writes.
@@ -141,7 +141,7 @@ func (a *app) runNode(ctx context.Context, cfg config.Serve, log *slog.Logger, o
 	case err := <-ended:
 		return errors.Join(err, closeNode(n))
 	case <-ctx.Done():
-		log.Info("stopping", "at_most", closeWithin.String())
+		log.Info("stopping")
 		return closeNode(n)
 	}
 }

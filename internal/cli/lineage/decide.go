@@ -15,24 +15,31 @@ const (
 	Refuse
 )
 
+// Conflict returns the name of a file with other data that the node must not start beside, or "". That is one which Redis would load.
+// After the way back to Redis, it may also be one without keys, or one for the other setting of appendonly.
+func (r *Record) Conflict(v View) (conflict string) {
+	for _, name := range r.Foreign(v) {
+		switch f := v.Files[name]; {
+		case slices.Contains(r.Accepted, f.Digest):
+		case slices.Contains(v.Loaded, name) && !v.Data.Empty:
+			return name
+		case v.Left && f.Loadable:
+			conflict = name
+		}
+	}
+	return conflict
+}
+
 // Decide returns the verdict for a start. mark is the result of Start for v.
 func (r *Record) Decide(v View, mark Mark) Verdict {
-	isNew := func(name string) bool {
-		return slices.Contains(v.Loaded, name) && !slices.Contains(r.Accepted, v.Files[name].Digest)
-	}
-	if v.Data.Empty || !slices.ContainsFunc(r.Foreign(v), isNew) {
+	switch conflict := r.Conflict(v); {
+	case conflict == "":
 		return Serve
-	}
-	age := notNewer
-	if r.Whole && (v.Data.ByRedis || v.Continues) {
-		age = r.age(v)
-	}
-	switch {
-	case mark == Unwritten && r.Imported.Size == 0:
+	case v.Data.Empty, !slices.Contains(v.Loaded, conflict), mark == Unwritten && r.Imported.Size == 0:
 		return Refuse
-	case mark == Unwritten && age == newer:
+	case mark == Unwritten && r.age(v) == newer:
 		return Import
-	case !r.Strict && !v.Left && age == notNewer: // an earlier release may have started beside these files
+	case !r.Strict && !v.Left && r.age(v) == notNewer: // an earlier release may have started beside these files
 		return Serve
 	}
 	return Refuse
@@ -50,7 +57,7 @@ const (
 func (r *Record) age(v View) age {
 	now, then := v.Data, r.Imported
 	switch {
-	case now.Digest == then.Digest:
+	case !r.Whole, !now.ByRedis && !v.Continues, now.Digest == then.Digest:
 		return notNewer
 	case v.Continues, v.Files[v.Loaded[0]].Own: // Redis has appended to the imported data, or to the latest save
 		return newer

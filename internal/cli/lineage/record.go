@@ -2,6 +2,7 @@ package lineage
 
 import (
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 )
@@ -40,8 +41,7 @@ func (r *Record) Start(v View, stored Mark) Mark {
 	}
 	r.Key = v.Key
 	if r.Known == nil {
-		r.Known = maps.Clone(v.Files)
-		maps.DeleteFunc(r.Known, func(_ string, f File) bool { return !f.Listed })
+		r.Known = map[string]File{}
 	}
 	if !r.Whole || stored != Unwritten && stored != Saved {
 		return Written
@@ -53,8 +53,8 @@ func (r *Record) Start(v View, stored Mark) Mark {
 func (r *Record) Started(v View) {
 	var accepted []string
 	for _, name := range r.Foreign(v) {
-		if digest := v.Files[name].Digest; slices.Contains(v.Loaded, name) || slices.Contains(r.Accepted, digest) {
-			accepted = append(accepted, digest)
+		if f := v.Files[name]; slices.Contains(v.Loaded, name) || v.Left && f.Loadable || slices.Contains(r.Accepted, f.Digest) {
+			accepted = append(accepted, f.Digest)
 		}
 	}
 	r.Strict, r.Accepted = true, accepted
@@ -73,10 +73,9 @@ func (r *Record) Wrote(v View, names []string) {
 
 // Foreign returns the sorted names of the files with another content than the node's latest save or import.
 func (r *Record) Foreign(v View) []string {
-	imported := slices.ContainsFunc(slices.Collect(maps.Values(r.Known)), func(f File) bool { return f.Digest == r.Imported.Digest })
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(v.Files)), func(name string) bool {
 		f := v.Files[name]
-		moved := imported && f.Digest == r.Imported.Digest // as Redis 7 does with the append-only file of Redis 6
+		moved := r.Known[filepath.Base(name)].Digest == f.Digest // Redis 7 moves the append-only file of Redis 6 into its directory
 		return f.Own || moved || strings.HasPrefix(r.Known[name].Digest, f.Digest)
 	})
 }

@@ -21,8 +21,8 @@ type File struct {
 	Digest string `json:"digest"`
 	// Own is set if the content has the mark of the node's latest save, or of a file that a client has fetched and no save has outdated.
 	Own bool `json:"-"`
-	// Listed is set if the file has the size and the time that it had at the import. Releases before 0.7.0 have recorded only these.
-	Listed bool `json:"-"`
+	// Loadable is set if Redis would load the file, with or without appendonly.
+	Loadable bool `json:"-"`
 }
 
 // Data describes an RDB file, or all parts of an append-only file in their order.

@@ -8,7 +8,11 @@ import (
 	"strings"
 )
 
+// notLoaded is the warning for a file that a user may have expected the start to load.
+const notLoaded = "this file of Redis is not loaded: if you want its keys, `quord import --replace FILE` adds them"
+
 // warnOfUnloaded logs a message for each of some files, and returns the names that it has used. The parts of an append-only file count as one.
+// The steps to load a file instead are only for a node of redis-server, which has the lock.
 func (d *Dir) warnOfUnloaded(names []string, message string, log *slog.Logger) (told []string) {
 	r, loadable := d.redis, d.redis.loadable()
 	for _, name := range names {
@@ -18,7 +22,7 @@ func (d *Dir) warnOfUnloaded(names []string, message string, log *slog.Logger) (
 		}
 		told = append(told, whole)
 		facts := []any{"file", r.at(whole)}
-		if slices.Contains(loadable, name) {
+		if d.lock != nil && slices.Contains(loadable, name) {
 			facts = append(facts, "to_load_it_instead", d.stepsToLoad(whole, true))
 		}
 		log.Warn(message, facts...)
@@ -28,12 +32,11 @@ func (d *Dir) warnOfUnloaded(names []string, message string, log *slog.Logger) (
 
 // tellOfFiles logs a line for each file that a user may have expected the start to load.
 func (d *Dir) tellOfFiles(log *slog.Logger) {
-	r := d.redis
-	told := d.warnOfUnloaded(d.lineage.Foreign(d.atStart),
-		"a file of Redis has appeared or changed since the node took over, and is not loaded: `quord import --replace FILE` adds its keys", log)
+	told := d.warnOfUnloaded(append(d.lineage.Foreign(d.atStart), d.fetchedEarlier()...), notLoaded, log)
 	if !d.hasLaterWrites() {
 		return
 	}
+	r := d.redis
 	say, name := log.Info, r.wholeOf(d.atStart.Loaded[0])
 	if d.lineage.KeepOwn {
 		say = log.Warn

@@ -39,13 +39,12 @@ type Dir struct {
 	// SaveMemory bounds the bytes that a save holds beside a few pages. The caller sets it.
 	SaveMemory int64
 
-	redis   redisDir
-	lock    *os.File // the directory itself
-	source  string   // the file to import, or ""
-	ignored []string // the files that this start has been told to do without
-	// overlaid is set if a copy was put over the directory, and suspected if it has the file of lineage.Record.Suspected.
-	overlaid, suspected bool
-	prepared            bool // Prepare has succeeded
+	redis    redisDir
+	lock     *os.File // the directory itself
+	source   string   // the file to import, or ""
+	ignored  []string // the files that this start has been told to do without
+	overlaid bool     // a copy was put over the directory
+	prepared bool     // Prepare has succeeded
 
 	lineage lineage.Record
 	atStart lineage.View // the files on which the verdict rests, until the first save

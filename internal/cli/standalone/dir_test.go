@@ -61,8 +61,9 @@ func TestWhatAStartImports(t *testing.T) {
 		{files: "log/a.aof.1.incr.aof", appendOnly: true, error: "has data of Redis"},
 		{files: "other.rdb", error: "other.rdb"},
 		{files: parts + "log/a.aof.1.base.rdb=late snapshot=early", error: "would load only snapshot, which is older"},
-		{files: "snapshot=late " + parts + "log/a.aof.1.base.rdb=early", source: "snapshot"}, // the times of the files prove nothing
-		{files: "snapshot a.aof=command", source: "snapshot"},
+		{files: "snapshot=late " + parts + "log/a.aof.1.base.rdb=early", error: "which is older"},
+		{files: "snapshot a.aof=command", error: "which is older"},
+		{files: "snapshot=late " + unused + "log/a.aof.1.base.rdb=late", source: "snapshot"}, // as after a save of Quord
 		{files: "snapshot other.rdb " + unused, source: "snapshot"},
 		{files: "snapshot " + unused, appendOnly: true, error: "has data of Redis (snapshot)"},
 		{files: "snapshot a.aof=", appendOnly: true, error: "a.aof, which has no keys"},

@@ -6,6 +6,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/quorddb/quord/internal/cli/rdbsave"
@@ -27,6 +28,11 @@ func (d *Dir) Fetch(ctx context.Context, connect func() net.Conn, memory int64) 
 	// The file holds the cluster's only cut, so no save runs. A backup must also succeed if the disk is full.
 	_ = d.record(fetchedFile, mark+"\n"+d.markIn(d.redis.RDB, fetchedFile))
 	return file, nil
+}
+
+// fetchedEarlier returns the names of the fetched files that Redis would load, and that may lack writes. They may have been put back.
+func (d *Dir) fetchedEarlier() []string {
+	return slices.DeleteFunc(d.redis.loadable(), func(name string) bool { return !d.Unsaved() || d.markIn(name, fetchedFile) == "" })
 }
 
 // forgetFetched forgets the fetched files that lack writes of the save which has just ended.

@@ -55,8 +55,8 @@ func (r redisDir) checkReadable() error {
 	return err
 }
 
-// checkChoice refuses a file that is not the one with the data: an empty one beside a full one, or an RDB file that is older than the base
-// of an append-only file.
+// checkChoice refuses a file that is probably not the one with the data: an empty one beside a full one, or an RDB file that is older than
+// a part of an append-only file. Commands have no time, so that of their file counts. Redis saves the RDB file last when it stops.
 func (r redisDir) checkChoice(chosen string) error {
 	if !r.hasData(chosen) {
 		return r.leftOut(r.fullFiles(), chosen+", which has no keys")
@@ -64,14 +64,28 @@ func (r redisDir) checkChoice(chosen string) error {
 	saved, _ := origin(r.at(chosen))
 	newer := slices.DeleteFunc(r.unusedAOF(), func(name string) bool {
 		at, _ := origin(r.at(name))
-		return saved == 0 || at <= saved
+		return (saved == 0 || at <= saved) && (!r.hasCommands(name) || r.modified(name) <= r.modified(chosen))
 	})
 	return r.leftOut(newer, chosen+", which is older")
 }
 
+// modified returns the time of a file in nanoseconds since 1970, or 0 if the file is gone.
+func (r redisDir) modified(name string) int64 {
+	info, err := os.Stat(r.at(name))
+	if err != nil {
+		return 0
+	}
+	return info.ModTime().UnixNano()
+}
+
+// hasCommands reports whether a name is that of a file to which Redis appends commands.
+func (r redisDir) hasCommands(name string) bool { return name == r.AOF || filepath.Ext(name) == ".aof" }
+
 // unusedAOF returns the parts of append-only files that have data, unless the settings load such a file.
 func (r redisDir) unusedAOF() []string {
-	return slices.DeleteFunc(r.dataFiles(), func(name string) bool { return r.AppendOnly || !r.isOfAOF(name) || !r.hasData(name) })
+	return slices.DeleteFunc(r.dataFiles(), func(name string) bool {
+		return r.AppendOnly || !r.hasCommands(name) && filepath.Dir(name) == "." || !r.hasData(name)
+	})
 }
 
 // showsData is like hasData, but is also false for a file that is known to be none of Redis.
@@ -86,11 +100,6 @@ func (r redisDir) hasData(name string) bool { return !redisfile.IsEmpty(filepath
 // fullFiles returns those of dataFiles that may have keys or commands.
 func (r redisDir) fullFiles() []string {
 	return slices.DeleteFunc(r.dataFiles(), func(name string) bool { return !r.hasData(name) })
-}
-
-// isOfAOF reports whether a name from dataFiles is that of an append-only file, or of a part of one.
-func (r redisDir) isOfAOF(name string) bool {
-	return name == r.AOF || filepath.Ext(name) == ".aof" || filepath.Dir(name) != "."
 }
 
 // leftOut returns the error for files that an import would leave out, or nil if there are none.
@@ -138,10 +147,4 @@ func (r redisDir) dataFiles() []string {
 		info, err := os.Stat(filepath.Join(r.path, name))
 		return err != nil || info.IsDir() || info.Size() == 0
 	})
-}
-
-// isListed reports whether a file is in the list that a release before 0.7.0 has made at its import. That only spares a warning.
-func (r redisDir) isListed(name, listing string) bool {
-	info, err := os.Stat(r.at(name))
-	return err == nil && strings.Contains("\n"+listing, fmt.Sprintf("\n%q %d %d\n", name, info.Size(), info.ModTime().UnixNano()))
 }

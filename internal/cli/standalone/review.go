@@ -70,8 +70,8 @@ func (d *Dir) decide() (lineage.Verdict, error) {
 func (d *Dir) review() (retired bool, _ error) {
 	verdict, err := d.decide()
 	v, runs := d.atStart, d.runs()
-	d.overlaid, d.suspected = d.lineage.IsOverlaid(runs), slices.Contains(runs, d.lineage.Suspected())
-	if err == nil && (d.overlaid || d.suspected) { // the mark is that of the copy, and the store may have later writes
+	d.overlaid = d.lineage.IsOverlaid(runs)
+	if err == nil && (d.overlaid || slices.Contains(runs, d.lineage.Suspected())) { // the mark is that of the copy, and the store may have later writes
 		err = d.writes.set(lineage.Written)
 	}
 	switch {
@@ -92,7 +92,7 @@ func (d *Dir) review() (retired bool, _ error) {
 	case verdict == lineage.Import:
 		return true, d.retire()
 	}
-	name := d.redis.wholeOf(v.Loaded[0])
+	name := d.redis.wholeOf(d.lineage.Conflict(v))
 	return false, fmt.Errorf("%s has other data than the node's latest save or import, so each may have writes that the other lacks. "+
 		"To load it, %s. To go on with the node's data, start once with %s=true", d.redis.at(name), d.stepsToLoad(name, false), config.IgnoreFilesName)
 }
@@ -121,9 +121,6 @@ func (d *Dir) checkNewFiles(nodeIsEmpty func() bool, log *slog.Logger) error {
 	if d.overlaid {
 		log.Warn("a copy may have been put over the node's directory, and the node may then serve later or mixed data: "+
 			"to restore a copy, move that directory away first", "dir", d.Path)
-	} else if d.suspected {
-		log.Warn("release 0.7.0 has stopped this node because it suspected a copy over its directory. "+
-			"Unless you have put one there, that was a mistake, and the node has all its data", "dir", d.Path)
 	}
 	d.takeNote(nodeIsEmpty)
 	if err := d.nextRun(); err != nil { // a node must start on a full disk, and the next start notices the same
@@ -137,7 +134,7 @@ func (d *Dir) checkNewFiles(nodeIsEmpty func() bool, log *slog.Logger) error {
 func (d *Dir) takeNote(nodeIsEmpty func() bool) {
 	d.lineage.Key = describe(node.KeyPath(d.Path))
 	d.lineage.Started(d.atStart)
-	if d.hasLaterWrites() && nodeIsEmpty() { // the file may have the last copy of the data
+	if d.hasLaterWrites() && nodeIsEmpty() || len(d.fetchedEarlier()) > 0 { // the file may have the last copy of the data
 		d.lineage.KeepOwn = true
 	}
 }

@@ -96,7 +96,16 @@ func (d *Dir) Leave(ctx context.Context, connect func() net.Conn, log *slog.Logg
 	if old, _ := exists(d.redis.at(d.redis.AOF + keptSuffix)); old { // it is only for a warning
 		log.Warn("go back to Redis 7 or later: Redis 6 ignores the new files, and would start without keys")
 	}
-	return d.record(leftFile, d.redis.names())
+	return d.markLeft()
+}
+
+// markLeft records that Redis takes over. The files of other servers, which the save has left alone, stop no later start.
+func (d *Dir) markLeft() error {
+	if err := d.record(leftFile, d.redis.names()); err != nil {
+		return err
+	}
+	d.lineage.Started(d.lookAtStart())
+	return d.storeLineage()
 }
 
 // WarnOfSaves logs the space that the files of Redis take. It is for a disk that is almost full.

@@ -4,9 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"os"
 	"path/filepath"
-	"strconv"
+	"slices"
 	"strings"
 
 	"github.com/quorddb/quord/internal/base/durable"
@@ -34,7 +35,7 @@ func DirForServe(cfg config.Serve, log *slog.Logger) (string, error) {
 	case importing(path):
 		return "", fmt.Errorf("the import into %s has not finished: `quord redis-server` repeats it", path)
 	case !node.Exists(path):
-		return path, redisDir{path, redisconf.DefaultFiles}.checkNewNode(cfg.Init || len(cfg.Join) == 0, log)
+		return path, newDir(path, redisconf.DefaultFiles).checkNewNode(cfg, log)
 	}
 	if d := dirOfServe(path); d != nil {
 		return path, d.reviewForServe(log)
@@ -43,7 +44,14 @@ func DirForServe(cfg config.Serve, log *slog.Logger) (string, error) {
 }
 
 // checkNewNode refuses a node that may create an empty cluster beside the data that Redis would load. It warns of all other files of Redis.
-func (r redisDir) checkNewNode(creates bool, log *slog.Logger) error {
+func (d *Dir) checkNewNode(cfg config.Serve, log *slog.Logger) error {
+	r, creates, orJoin := d.redis, len(cfg.Join) == 0, ""
+	if cfg.Init && !creates { // a node that is not in the list only joins
+		bound, _ := net.ResolveTCPAddr("tcp", cfg.PeerAddr) // the node reports an error
+		own := []string{cfg.PeerAddr, cfg.Advertised(cfg.PeerAddr), cfg.Advertised(bound.String())}
+		creates = slices.ContainsFunc(cfg.Join, func(addr string) bool { return slices.Contains(own, addr) })
+		orJoin = ". To only join a running cluster, start once without --init"
+	}
 	var full []string
 	for _, name := range []string{r.manifest(), r.AOF, r.RDB} {
 		if creates && r.showsData(name) {
@@ -51,12 +59,10 @@ func (r redisDir) checkNewNode(creates bool, log *slog.Logger) error {
 		}
 	}
 	if len(full) > 0 {
-		return fmt.Errorf("`quord serve` would create an empty cluster beside the data of Redis: move %s away, start again, and copy the keys "+
-			"with `quord import FILE`. `quord redis-server` loads them by itself", strings.Join(full, " and "))
+		return fmt.Errorf("`quord serve` may create an empty cluster beside the data of Redis: move %s away, start again, and copy the keys "+
+			"with `quord import FILE`. `quord redis-server` loads them by itself%s", strings.Join(full, " and "), orJoin)
 	}
-	if files := r.dataFiles(); len(files) > 0 {
-		log.Warn("the directory has data of Redis, which `quord serve` does not load: `quord import --replace FILE` does", "files", files)
-	}
+	d.warnOfUnloaded(r.dataFiles(), notLoaded, log)
 	return nil
 }
 
@@ -74,8 +80,6 @@ func dirOfServe(path string) *Dir {
 	}
 	d := newDir(filepath.Join(path, ".."), files)
 	d.Path = path
-	listing, _ := os.ReadFile(filepath.Join(path, leftFile)) // releases before 0.8.0 have listed the files there
-	d.redis.AppendOnly = files.AppendOnly || strings.Contains(string(listing), strconv.Quote(d.redis.base()))
 	return d
 }
 
@@ -87,10 +91,9 @@ func (d *Dir) reviewForServe(log *slog.Logger) error {
 	case err != nil, verdict == lineage.Serve: // the node reports a directory that cannot be read
 	case v.Left:
 		return fmt.Errorf("the node has saved its data for Redis, which has written %s since: move %s away to import the newer data "+
-			"with `quord redis-server`, or move %s away to go on without it", strings.Join(v.Loaded, ", "), d.Path, left)
+			"with `quord redis-server`, or move %s away to go on without it", d.redis.wholeOf(d.lineage.Conflict(v)), d.Path, left)
 	default:
-		log.Warn("these files have other data than the node's latest save or import, and are not loaded: `quord import --replace FILE` adds their keys",
-			"files", v.Loaded)
+		d.warnOfUnloaded(v.Loaded, notLoaded, log)
 	}
 	if v.Left {
 		return os.Remove(left)

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -23,13 +24,12 @@ const sampleBytes = 16 << 10
 
 // look describes the files of Redis, without the data that Redis would load.
 func (d *Dir) look() lineage.View {
-	r := d.redis
-	listing, _ := os.ReadFile(filepath.Join(d.Path, importedFile)) // without it, no file is listed
+	r, loadable := d.redis, d.redis.loadable()
 	v := lineage.View{Key: describe(node.KeyPath(d.Path)), Files: map[string]lineage.File{}}
 	for _, name := range r.dataFiles() {
 		if name != r.manifest() {
 			f := describe(r.at(name))
-			f.Own, f.Listed = d.isOwn(name), r.isListed(name, string(listing))
+			f.Own, f.Loadable = d.isOwn(name), slices.Contains(loadable, name)
 			v.Files[name] = f
 		}
 	}
