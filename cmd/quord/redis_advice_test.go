@@ -99,7 +99,7 @@ func TestTheAdviceLoadsTheFile(t *testing.T) {
 	}
 }
 
-// A user who gives `quord import` the file that a warning names gets all its keys, also those of an increment.
+// The command in a warning imports all keys of the file, also those of an increment.
 func TestTheAdviceAddsTheKeys(t *testing.T) {
 	const serve = "real-quord serve --dir . --addr 127.0.0.1:$PORT --peer-addr 127.0.0.1:0"
 	warning := regexp.MustCompile("`(quord import [^`]*)FILE`.*?file(?:=|\":\")([^\\s\"]+)")

@@ -54,7 +54,7 @@ func TestTheImportedFileIsMoved(t *testing.T) {
 	}
 }
 
-// After the way back, the node's data is outdated by anything that Redis has written, whatever its appendonly, and also without keys.
+// After the way back, any file that Redis has written stops the old node. It may have no keys, or be for the other setting of appendonly.
 func TestRedisHasTakenOver(t *testing.T) {
 	for _, c := range []struct {
 		appendOnly             bool
