@@ -2,7 +2,7 @@ package lineage
 
 import (
 	"maps"
-	"path/filepath"
+	"path"
 	"slices"
 	"strings"
 )
@@ -75,7 +75,7 @@ func (r *Record) Wrote(v View, names []string) {
 func (r *Record) Foreign(v View) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(v.Files)), func(name string) bool {
 		f := v.Files[name]
-		moved := r.Known[filepath.Base(name)].Digest == f.Digest // Redis 7 moves the append-only file of Redis 6 into its directory
+		moved := r.Known[path.Base(name)].Digest == f.Digest // Redis 7 moves the append-only file of Redis 6 into its directory
 		return f.Own || moved || strings.HasPrefix(r.Known[name].Digest, f.Digest)
 	})
 }
