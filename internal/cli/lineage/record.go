@@ -41,7 +41,8 @@ func (r *Record) Start(v View, stored Mark) Mark {
 	}
 	r.Key = v.Key
 	if r.Known == nil {
-		r.Known = map[string]File{}
+		r.Known = maps.Clone(v.Files)
+		maps.DeleteFunc(r.Known, func(_ string, f File) bool { return !f.Listed })
 	}
 	if !r.Whole || stored != Unwritten && stored != Saved {
 		return Written

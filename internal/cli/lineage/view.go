@@ -23,6 +23,8 @@ type File struct {
 	Own bool `json:"-"`
 	// Loadable is set if Redis would load the file, with or without appendonly.
 	Loadable bool `json:"-"`
+	// Listed is set if the file has the size and the time that it had at the import. Releases before 0.7.0 have recorded only these.
+	Listed bool `json:"-"`
 }
 
 // Data describes an RDB file, or all parts of an append-only file in their order.

@@ -17,11 +17,13 @@
 //	quord-node/unwritten       the lineage.Mark
 //	quord-node/run-N-KEY       empty: the latest lineage.Run
 //	quord-node/importing       empty: the import is incomplete
-//	quord-node/imported        the same file afterwards
+//	quord-node/imported        the same file afterwards; before release 0.8.0, a list of the files of Redis
 //	quord-node/file-names      the settings that have named the files of Redis at the first start, as one line (namesLine)
 //	quord-node/saved           the mark of the latest save (markFormat); while a save renames files, also those of the files before it
 //	quord-node/fetched         the mark of the latest file for `redis-cli --rdb`, and that of an earlier one which is the RDB file
 //	quord-node/left            the settings (namesLine) of a last save for Redis, until the next start; earlier releases wrote other text
+//
+// A list has a line for each file with data: its quoted name, its size in bytes, and its time of modification in nanoseconds since 1970.
 //
 // # Invariants
 //

@@ -402,7 +402,7 @@ func (w *world) step() bool {
 	case !running && n < 11 && len(w.placed) == 0 && w.random.IntN(2) == 0 && os.Remove(w.at(nodeDir+"/"+lineageFile)) == nil:
 		w.note("as an earlier release")
 		w.old, w.written, w.unclear = true, true, true
-		if !w.AppendOnly { // such a node does not know its imported files, so these would stay foreign
+		if !w.AppendOnly { // the model has no list of the imported files, so these would stay foreign
 			w.must(os.RemoveAll(w.at(w.AOFDir)))
 		}
 	case !running:

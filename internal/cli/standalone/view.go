@@ -25,11 +25,13 @@ const sampleBytes = 16 << 10
 // look describes the files of Redis, without the data that Redis would load.
 func (d *Dir) look() lineage.View {
 	r, loadable := d.redis, d.redis.loadable()
+	listing, _ := os.ReadFile(filepath.Join(d.Path, importedFile)) // without it, no file is listed
 	v := lineage.View{Key: describe(node.KeyPath(d.Path)), Files: map[string]lineage.File{}}
 	for _, name := range r.dataFiles() {
 		if name != r.manifest() {
 			f := describe(r.at(name))
 			f.Own, f.Loadable = d.isOwn(name), slices.Contains(loadable, name)
+			f.Listed = strings.Contains("\n"+string(listing), fmt.Sprintf("\n%q %d %d\n", name, sized([]string{r.at(name)}).size(), r.modified(name)))
 			v.Files[name] = f
 		}
 	}
