@@ -17,43 +17,67 @@ var (
 	pemEnd   = []byte("-----END")
 )
 
+// pemText returns a PEM file as UTF-8. Files that cat has joined may have byte order marks in the middle.
+func pemText(content []byte) []byte {
+	return bytes.ReplaceAll(textfile.Decode(content), []byte("\ufeff"), nil)
+}
+
 // parseBundle returns the intact certificates of a PEM file, and an error that names the first damaged block. Package pem would skip such
-// a block without a word. Keys and text between the blocks are allowed.
-func parseBundle(text []byte) (all []*x509.Certificate, damage error) {
-	text = textfile.Decode(text)
-	for line := 1; len(text) > 0; {
-		length := len(text) // up to the next block
-		if i := bytes.Index(text[1:], pemBegin); i >= 0 {
-			length = 1 + i
+// a block without a word. Keys and text between the blocks are allowed. So is a block that text before its BEGIN disables, such as "#".
+func parseBundle(content []byte) (all []*x509.Certificate, damage error) {
+	var block []byte  // the lines since a BEGIN
+	var n, first int  // the numbers of the line, and of that BEGIN's
+	var disabled bool // the latest BEGIN has text before it
+	endBlock := func() {
+		if block == nil {
+			return
 		}
-		piece := text[:length]
-		block, rest := pem.Decode(piece)
-		if block != nil && block.Type == "CERTIFICATE" {
-			if c, err := x509.ParseCertificate(block.Bytes); err == nil {
+		if decoded, _ := pem.Decode(block); decoded == nil {
+			damage = cmp.Or(damage, fmt.Errorf("the block in line %d is damaged", first))
+		} else if decoded.Type == "CERTIFICATE" {
+			if c, err := x509.ParseCertificate(decoded.Bytes); err == nil {
 				all = append(all, c)
 			} else {
-				damage = cmp.Or(damage, fmt.Errorf("the certificate in line %d is damaged: %w", line, err))
+				damage = cmp.Or(damage, fmt.Errorf("the certificate in line %d is damaged: %w", first, err))
 			}
 		}
-		switch end := bytes.Index(rest, pemEnd); {
-		case block == nil && bytes.HasPrefix(piece, pemBegin):
-			damage = cmp.Or(damage, fmt.Errorf("the block in line %d is damaged", line))
-		case end >= 0:
-			last := line + bytes.Count(piece[:length-len(rest)+end], []byte("\n"))
-			damage = cmp.Or(damage, fmt.Errorf("the block that ends in line %d is damaged", last))
-		}
-		text, line = text[length:], line+bytes.Count(piece, []byte("\n"))
+		block = nil
 	}
+	for line := range bytes.Lines(pemText(content)) {
+		n++
+		if bytes.HasPrefix(line, pemBegin) {
+			endBlock()
+			first = n
+		}
+		if first == n || block != nil {
+			block = append(block, line...)
+		}
+		switch line = bytes.TrimSpace(line); {
+		case bytes.HasPrefix(line, pemEnd):
+			if block == nil && !disabled {
+				damage = cmp.Or(damage, fmt.Errorf("the block that ends in line %d is damaged", n))
+			}
+			endBlock()
+			disabled = false
+		case bytes.Contains(line, pemBegin):
+			disabled = !bytes.HasPrefix(line, pemBegin)
+		case bytes.Contains(line, pemEnd):
+			disabled = false
+		}
+	}
+	endBlock()
 	return all, damage
 }
 
-// KeyPair is like tls.X509KeyPair for the contents of files. A block need not begin a line, as it does not in files that were joined by
-// cat if the second one has a byte order mark.
+// Damage returns an error that names the first damaged block of a PEM file, or nil.
+func Damage(content []byte) error {
+	_, damage := parseBundle(content)
+	return damage
+}
+
+// KeyPair is like tls.X509KeyPair for the contents of files, which may have byte order marks.
 func KeyPair(certificate, key []byte) (tls.Certificate, error) {
-	blocks := func(text []byte) []byte {
-		return bytes.ReplaceAll(textfile.Decode(text), pemBegin, append([]byte("\n"), pemBegin...))
-	}
-	return tls.X509KeyPair(blocks(certificate), blocks(key))
+	return tls.X509KeyPair(pemText(certificate), pemText(key))
 }
 
 // Bundle holds the authorities of a file that may be replaced. The zero value has none.

@@ -24,6 +24,7 @@ func damaged(c string) map[string]string {
 		"no end":                     c[:len(c)/2] + "\n",
 		"no beginning":               c[body:],
 		"an indented beginning":      " " + c[:body] + " ?" + c[body:],
+		"an indented block":          " " + strings.ReplaceAll(strings.TrimSpace(c), "\n", "\n ") + "\n",
 	}
 }
 
@@ -43,6 +44,38 @@ func TestADamagedBlockIsNamed(t *testing.T) {
 	}
 	if _, damage := parseBundle([]byte(key + other[:100])); damage == nil || !strings.Contains(damage.Error(), "in line 5 ") {
 		t.Errorf("the error is %v", damage)
+	}
+}
+
+// A running node would go on trusting an authority that its operator has commented out, or a new one would trust it again.
+func TestADisabledBlockDoesNotCount(t *testing.T) {
+	ca := must(New("test", start))
+	own := must(Issue(ca, []string{"node"}, start))
+	good := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: own.Certificate[0]}))
+	key := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: must(x509.MarshalPKCS8PrivateKey(own.PrivateKey))})
+	other := newCertificate()
+	var want Bundle
+	must(want.Adopt([]byte(good)))
+	for _, mark := range []string{"#", "# ", "  # ", ";", "// ", "revoked ", "\ufeff# "} {
+		for _, disabled := range []string{
+			mark + other,
+			strings.ReplaceAll(mark+other, "-----END", mark+"-----END"),
+			mark + strings.ReplaceAll(strings.TrimSpace(other), "\n", "\n"+mark) + "\n",
+		} {
+			for _, text := range []string{disabled + good, good + disabled + disabled} {
+				var b Bundle
+				must(b.Adopt([]byte(good + other)))
+				if _, err := b.Adopt([]byte(text)); err != nil || !b.Pool.Equal(want.Pool) {
+					t.Errorf("the wrong authorities count (%v) in\n%s", err, text)
+				}
+				if pair, err := KeyPair([]byte(text), key); len(pair.Certificate) != 1 || err != nil {
+					t.Errorf("a chain of %d (%v) in\n%s", len(pair.Certificate), err, text)
+				}
+			}
+			if Damage([]byte(disabled+damaged(other)["no beginning"])) == nil {
+				t.Errorf("a damaged block is not named after\n%s", disabled)
+			}
+		}
 	}
 }
 
@@ -105,6 +138,7 @@ func FuzzParseBundle(f *testing.F) {
 	for _, bad := range damaged(c) {
 		f.Add([]byte(c + bad + c))
 	}
+	f.Add([]byte("# " + c + c))
 	f.Fuzz(func(t *testing.T, text []byte) {
 		all, damage := parseBundle(text)
 		if blocks := bytes.Count(text, []byte("\n-----BEGIN CERTIFICATE-----\n")); damage == nil && len(all) < blocks {

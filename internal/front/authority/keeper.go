@@ -180,7 +180,7 @@ func (k *Keeper) read() error {
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	_, damage := parseBundle(certificate)
+	damage := Damage(certificate)
 	if damage != nil {
 		damage = fmt.Errorf("--tls-cert %s: %w", k.cfg.CertFile, damage)
 		if k.current != nil && !k.damaged {
