@@ -5,9 +5,9 @@
 // Meanwhile, clients slower than minRate are disconnected until there is enough memory, the slowest first, and among
 // equally slow ones the one that holds the most.
 //
-// If all connections that hold memory wait for more, the next in line gets it beyond the limit, which prevents a
-// deadlock. Until this connection has released its memory, no other one gets any beyond the limit. So the bound is the
-// limit plus one command or reply.
+// If all connections that hold memory wait for more or are blocked, as in BLPOP, the next in line gets it beyond the
+// limit, which prevents a deadlock. While this connection keeps the budget exceeded, no other one gets any beyond the
+// limit. So the bound is the limit plus one command or reply.
 //
 // Any goroutine may use a Budget. Its lock is a leaf: Claim.Drop is called without it.
 package budget
@@ -55,6 +55,8 @@ type Claim struct {
 	Drop func(held int64)
 	// passive is set while the connection waits for its client. It may have any value while held is 0.
 	passive atomic.Bool
+	// blocked is set while the connection's command waits for data or replicas, which may be forever.
+	blocked atomic.Bool
 
 	// Guarded by Budget.mu. Other goroutines change held only while the session waits in Budget.Wait, so the session
 	// may read it without the lock.
@@ -100,6 +102,16 @@ func (c *Claim) SetPassive(yes bool) {
 
 // StayPassive marks a claim whose memory waits for nothing but the client.
 func (c *Claim) StayPassive() { c.passive.Store(true) }
+
+// SetBlocked notes whether the command of a connection waits for data or replicas. Only the session calls it.
+func (b *Budget) SetBlocked(c *Claim, yes bool) {
+	c.blocked.Store(yes)
+	if yes && c.held > 0 {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.admit()
+	}
+}
 
 // Limit returns the size of the budget in bytes.
 func (b *Budget) Limit() int64 { return b.limit }
@@ -274,10 +286,12 @@ func (b *Budget) admit() {
 	}
 }
 
-// deadlocked reports whether all connections that hold memory wait for more. b.mu is held.
+// deadlocked reports whether all connections that hold memory wait for more or are blocked. It returns false while a
+// blocked one keeps the budget exceeded, or each further blocked command would add to the excess. b.mu is held.
 func (b *Budget) deadlocked() bool {
 	for c := range b.claims {
-		if !c.waiting {
+		exceeds := c == b.beyond && b.used > b.limit
+		if !c.waiting && (!c.blocked.Load() || exceeds) {
 			return false
 		}
 	}

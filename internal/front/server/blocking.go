@@ -146,6 +146,7 @@ func (s *waitingSession) Allow(cmd request.Command) error {
 // SetBlocked implements blocking.Session. It shows the session as waiting in CLIENT LIST and INFO, and lets CLIENT UNBLOCK end the wait.
 func (s *waitingSession) SetBlocked(waits bool) {
 	c := s.c
+	c.srv.input.SetBlocked(&c.receiving, waits)
 	if waits {
 		if c.caching != nil {
 			c.releaseHeld()

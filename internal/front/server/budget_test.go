@@ -70,6 +70,34 @@ func TestHalfCommandsDoNotStopOthers(t *testing.T) {
 	})
 }
 
+// A client that waits for data with a long command must not stop one that exceeds the budget. Nor may such clients pile up beyond it.
+func TestALongCommandBesideABlockedOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newPipedServer(t, Config{MaxValue: 1 << 20, MaxInput: 1 << 20}, newFakeNode(t, 1))
+		xread := func(streams int) []byte {
+			keys := strings.Repeat(strings.Repeat("k", 1000)+" ", streams)
+			return resp.AppendCommand(nil, strings.Fields("XREAD BLOCK 0 STREAMS "+keys+strings.Repeat("0 ", streams))...)
+		}
+		s.patient().send(xread(100))
+		synctest.Wait()
+		if s.blocked.Load() != 1 || s.Metrics().InputBytes == 0 {
+			t.Fatalf("%d clients are blocked with %d bytes", s.blocked.Load(), s.Metrics().InputBytes)
+		}
+		c := s.patient()
+		c.want(`"OK"`, "MULTI")
+		c.want(`"QUEUED"`, "SET", "k", strings.Repeat("x", 1<<20))
+		c.want(`["OK"]`, "EXEC")
+		c.conn.Close()
+		for range 10 {
+			go s.patient().conn.Write(xread(400)) // fails when the connection is closed
+			synctest.Wait()
+		}
+		if m := s.Metrics(); m.InputBytes > m.MaxInputBytes+1<<20 || m.Waiting == 0 {
+			t.Errorf("%d bytes are in use, and %d clients wait for memory", m.InputBytes, m.Waiting)
+		}
+	})
+}
+
 // newLongValues returns a server with 4 MiB for replies and n values of 1 MiB.
 func newLongValues(t *testing.T, n int, set func(*fakeNode)) *testServer {
 	node := newFakeNode(t, 16)
