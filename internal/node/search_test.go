@@ -114,3 +114,40 @@ func TestLargeDocumentsAreIndexedOrCounted(t *testing.T) {
 		FT.DROPINDEX json DD => OK
 		KEYS * => [wordy]`)
 }
+
+// A large document that fits only without the others would end all searches, whether it is indexed before or after them.
+func TestALargeDocumentMakesRoomForTheOthers(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t)
+	m.start("--init", "--search-memory", "8MiB")
+	m.healthy(1)
+	var words int
+	text := func(size int) string { // its words are in no other text
+		b := []byte("lighthouse")
+		for ; len(b) < size; words++ {
+			b = fmt.Appendf(b, " w%x", words)
+		}
+		return string(b)
+	}
+	large := func(distinct int) string { return text(distinct) + strings.Repeat(" ", 4<<20) }
+	c, searcher := m.client(), dialConsole(t, m.addr)
+	c.must("+OK", "FT.CREATE", "pages", "PREFIX", "1", "page:", "SCHEMA", "t", "TEXT")
+	c.must("+OK", "FT.CREATE", "books", "PREFIX", "1", "book:", "SCHEMA", "t", "TEXT")
+	c.must(":1", "HSET", "book:1", "t", large(400<<10))
+	searcher.story(`FT.SEARCH books lighthouse NOCONTENT => [1 book:1]`)
+	pages := 0
+	for ; !t.Failed() && !strings.Contains(shown(searcher.do("FT.INFO books").String()), "hash_indexing_failures 1"); pages++ {
+		c.must(":1", "HSET", fmt.Sprint("page:", pages), "t", text(50<<10))
+		searcher.story(fmt.Sprintf("FT.SEARCH pages lighthouse LIMIT 0 0 => [%d]", pages+1))
+	}
+	c.must(":1", "HSET", "page:large", "t", large(600<<10))
+	eventually(t, "the second large document is counted", func() error {
+		if info := shown(searcher.do("FT.INFO pages").String()); !strings.Contains(info, "above 4 MiB") {
+			return fmt.Errorf("FT.INFO says %s", info)
+		}
+		return nil
+	})
+	searcher.story(fmt.Sprintf(`
+		FT.SEARCH pages lighthouse LIMIT 0 0 => [%d]
+		FT.SEARCH books lighthouse LIMIT 0 0 => [0]`, pages))
+}

@@ -30,6 +30,8 @@ type index struct {
 	view *shard.View
 	// waste is the part of bytes that a compaction would free.
 	bytes, waste int64
+	// hasLarge is the result of shard.Shard.HasLarge.
+	hasLarge bool
 	// complete is set once the index has covered all slots. strands is set if it has left out a stranded key; see round.strands.
 	complete, strands bool
 

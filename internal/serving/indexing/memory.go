@@ -18,7 +18,9 @@ import (
 // fits into the free memory. The estimate shrinks with the tablet, but may still be too high. So a search also starts a trial, a build
 // regardless of the estimate, with growing pauses between trials.
 //
-// A document that alone exceeds the limit is counted as a failure instead, so that the searches of its index go on.
+// Large documents never cost an index its searches. One that alone exceeds the limit is counted as a failure at once. While the live
+// documents exceed it, each round of a shard with large documents lets the largest one fail, and adds nothing. Until then these shards
+// do not count for the drop of any but a former index.
 
 const (
 	// leastDocumentLimit is the memory that a document may take however low Config.Bytes is.
@@ -73,7 +75,7 @@ func (s *Service) count(before, after []*index) {
 func (s *Service) setView(x *index, view *shard.View, of *shard.Shard) {
 	s.memory.bytes += of.Bytes() - x.bytes
 	s.memory.waste += of.Waste() - x.waste
-	x.view, x.bytes, x.waste = view, of.Bytes(), of.Waste()
+	x.view, x.bytes, x.waste, x.hasLarge = view, of.Bytes(), of.Waste(), of.HasLarge()
 	s.tell()
 }
 
@@ -91,17 +93,26 @@ func (m *memory) live() int64 { return m.bytes - m.waste }
 // live is like memory.live for one shard.
 func (x *index) live() int64 { return x.bytes - x.waste }
 
-// makeRoom drops shards until the live documents of the others fit. If the dead ones do not, it asks for compactions.
+// exceeded reports whether the live documents exceed the limit.
+func (s *Service) exceeded() bool { return s.memory.live() > s.cfg.Bytes }
+
+// makeRoom drops shards until the live documents of the others fit. It asks for rounds if dead or large documents take too much.
 func (s *Service) makeRoom() {
-	for s.memory.live() > s.cfg.Bytes {
+	for s.exceeded() {
 		var owner *Replica
 		var victim *index
+		var shrinking int64
 		for _, r := range s.indexed {
 			for _, x := range r.indexes {
-				if x.bytes > 0 && (victim == nil || cmp.Or(cmp.Compare(r.rank(x), owner.rank(victim)), cmp.Compare(x.live(), victim.live())) > 0) {
+				if x.hasLarge && !x.former {
+					shrinking += x.live()
+				} else if x.bytes > 0 && (victim == nil || cmp.Or(cmp.Compare(r.rank(x), owner.rank(victim)), cmp.Compare(x.live(), victim.live())) > 0) {
 					owner, victim = r, x
 				}
 			}
+		}
+		if victim == nil || !victim.former && s.memory.live()-shrinking <= s.cfg.Bytes {
+			break
 		}
 		owner.drop(victim)
 	}
@@ -109,7 +120,7 @@ func (s *Service) makeRoom() {
 		return
 	}
 	for _, r := range s.indexed {
-		if slices.ContainsFunc(r.indexes, func(x *index) bool { return x.waste > 0 }) {
+		if slices.ContainsFunc(r.indexes, func(x *index) bool { return x.waste > 0 || x.hasLarge && s.exceeded() }) {
 			r.compacts = true
 			s.enqueue(r)
 		}

@@ -49,7 +49,7 @@ type Replica struct {
 	pendingSince time.Duration
 	// narrowed is set if the shards may have documents that a split or a new layout has taken from the tablet.
 	narrowed bool
-	// compacts is set if the node needs the memory of the shards' dead documents.
+	// compacts is set if the node needs the memory of the shards' dead or large documents.
 	compacts bool
 
 	running *round // or nil

@@ -50,6 +50,7 @@ type part struct {
 	*content
 	walks bool // the walk is for this index, too
 	lacks bool // the index lacks slots that this walk does not cover
+	sheds bool // the largest document has to make room
 	// The results.
 	strands bool
 	view    *shard.View
@@ -91,7 +92,10 @@ func (r *Replica) beginRound() {
 	}
 	filled := r.filled()
 	for _, x := range filled {
-		d.parts = append(d.parts, &part{index: x, content: x.content})
+		p := &part{index: x, content: x.content, sheds: x.hasLarge && s.exceeded()}
+		if d.parts = append(d.parts, p); p.sheds {
+			d.room = 0
+		}
 	}
 	r.bequeath(d)
 	if r.walk == nil {
@@ -124,6 +128,9 @@ func (d *round) run() {
 	for _, p := range d.parts {
 		if d.narrowed {
 			d.narrow(p)
+		}
+		if p.sheds {
+			p.shard.FailLargest()
 		}
 		if p.shard.Wasteful(d.free) {
 			p.shard = p.shard.Compact(d.slots.Contains)

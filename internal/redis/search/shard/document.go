@@ -36,6 +36,9 @@ const Excluded = "excluded"
 // TooLarge is the Failure of a document that exceeds Shard.Limit.
 const TooLarge = "the document alone needs more than --search-memory"
 
+// NoRoom is the Failure of a large document that has made room for the others.
+const NoRoom = "the document is above 4 MiB, and the indexes need more than --search-memory with it"
+
 // Document holds the indexed values of one key.
 type Document struct {
 	Place

@@ -92,6 +92,7 @@ type Shard struct {
 	doubted      bitset
 	// The total size of all documents, and of the dead ones.
 	totalSize, deadSize int64
+	largeCount          int // of the live documents above largeSize
 
 	// These are nil before the first document.
 	fields     []field
@@ -102,6 +103,9 @@ type Shard struct {
 	bytes int64
 	view  *View // nil after a change
 }
+
+// largeSize is the Document.Size above which a document is large.
+const largeSize = 4 << 20
 
 // emptyBytes is the memory of an empty shard with its view.
 const emptyBytes = int64(unsafe.Sizeof(Shard{}) + unsafe.Sizeof(View{}))
@@ -136,15 +140,44 @@ func (s *Shard) Put(d *Document) {
 		e.length, e.peak, fits = s.addFields(uint32(s.places.len()), e.language, d.Fields)
 	}
 	s.add(&e)
-	if !fits { // the failure keeps the fingerprint, so the same values are not tried again
-		s.remove(uint32(s.places.len() - 1))
-		*s = *s.Compact(func(uint16) bool { return true })
-		if s.fields == nil {
-			s.prepare()
-		}
-		failed := Document{Place: d.Place, Failure: TooLarge}
-		s.add(&entry{place: e.place, fingerprint: e.fingerprint, expiry: e.expiry, size: uint32(failed.Size(s.index)), reason: []byte(TooLarge)})
+	if !fits {
+		s.fail(uint32(s.places.len()-1), TooLarge)
 	}
+	s.measure()
+}
+
+// fail turns a live document into a failure, and frees its memory. The failure keeps the fingerprint, so the same values are not tried again.
+func (s *Shard) fail(document uint32, reason string) {
+	place, doubted := s.places.at(document), s.doubted.has(document)
+	failed := Document{Place: placeOf(place), Failure: reason}
+	e := entry{place: place, fingerprint: s.fingerprints[document], expiry: s.expiries.of(document), size: uint32(failed.Size(s.index)), reason: []byte(reason)}
+	s.remove(document)
+	*s = *s.Compact(func(uint16) bool { return true })
+	if s.fields == nil {
+		s.prepare()
+	}
+	s.add(&e)
+	if last := uint32(s.places.len() - 1); doubted {
+		s.doubted = s.doubted.covering(last)
+		s.doubted.add(last)
+	}
+}
+
+// HasLarge reports whether a live document has a Size above 4 MiB.
+func (s *Shard) HasLarge() bool { return s.largeCount > 0 }
+
+// FailLargest lets the largest live document fail with NoRoom, if HasLarge is true.
+func (s *Shard) FailLargest() {
+	if !s.HasLarge() {
+		return
+	}
+	var largest, size uint32
+	for document := range s.live.ascending {
+		if s.sizes[document] > size {
+			largest, size = document, s.sizes[document]
+		}
+	}
+	s.fail(largest, NoRoom)
 	s.measure()
 }
 
@@ -182,6 +215,9 @@ func (s *Shard) add(e *entry) {
 	}
 	s.live.add(document)
 	s.liveCount++
+	if e.size > largeSize {
+		s.largeCount++
+	}
 	s.totalLength += uint64(e.length)
 }
 
@@ -192,6 +228,9 @@ func (s *Shard) find(place []byte) (document uint32, found bool) {
 }
 
 func (s *Shard) remove(document uint32) {
+	if s.sizes[document] > largeSize && s.live.has(document) {
+		s.largeCount--
+	}
 	s.leaveOut(document)
 	s.expiries.set(document, noExpiry)
 	s.doubted.remove(document)

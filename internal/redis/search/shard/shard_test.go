@@ -242,3 +242,23 @@ func TestTheTallyOfALongDocument(t *testing.T) {
 		t.Errorf("the peak is %d after an overflow", peak)
 	}
 }
+
+// A small document would be given up, or a large one would stay a failure after its key was deleted.
+func TestTheLargestDocumentFailsFirst(t *testing.T) {
+	s := New(newIndex(t, "SCHEMA f TEXT"))
+	for key, size := range map[string]int{"small": largeSize - 1000, "large": largeSize, "largest": largeSize + 1000, "deleted": largeSize + 2000} {
+		s.Put(newDocument(key, textValues("all "+key+strings.Repeat(" ", size))))
+	}
+	s.Retain(func(at Place) bool { return at.Key != "deleted" })
+	s.Doubt(func(uint16) bool { return true })
+	for i, left := range []string{"small|large", "small", "small"} {
+		s.FailLargest()
+		v, failures := s.View(), min(i+1, 2)
+		if got := found(t, v, "*", 0); got != found(t, v, left, 0) || v.Documents() != 3-failures || v.Failures() != failures || s.HasLarge() != (i == 0) {
+			t.Errorf("step %d: finds %s, with %d failures", i, got, v.Failures())
+		}
+	}
+	if s.DropDoubted(); s.View().Failures() != 0 {
+		t.Errorf("%d failures have lost their mark", s.View().Failures())
+	}
+}
