@@ -14,7 +14,8 @@ import (
 
 func (n *Node) consoleConfig() httpd.Config {
 	return httpd.Config{
-		Ready: n.Ready, Serving: n.serving, Leading: n.leading, Gate: n.tls.gate, Login: n.metricsLogin(), Expendable: n.expendable, Log: n.log, Build: n.build,
+		Ready: n.Ready, Serving: n.serving, Leading: n.leading, LeadingWithRoom: n.leadingWithRoom,
+		Gate: n.tls.gate, Login: n.metricsLogin(), Expendable: n.expendable, Log: n.log, Build: n.build,
 		Sources: []httpd.Source{
 			n.coreMetrics, n.hintMetrics, n.healthMetrics, n.storeMetrics, n.worker.sync.times.metrics, n.peerMetrics, n.publisherMetrics, n.serverMetrics, n.tls.metrics,
 			n.searchMetrics,

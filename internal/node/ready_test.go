@@ -69,3 +69,28 @@ func TestTheWarningOfRescueFitsTheAddress(t *testing.T) {
 		}
 	}
 }
+
+// A load balancer that checks only /leadingz would have no node left once the leader is half full.
+func TestABusyLeaderStillLeads(t *testing.T) {
+	t.Parallel()
+	m, probes := newMachine(t), freeAddr(t)
+	m.start("--init", "--max-clients", "20", "--http-addr", probes)
+	await := func(path string, want int) {
+		eventually(t, fmt.Sprint(path, " answers ", want), func() error {
+			r, err := http.Get("http://" + probes + path)
+			if err != nil {
+				return err
+			}
+			if r.Body.Close(); r.StatusCode != want {
+				return fmt.Errorf("it answers %s", r.Status)
+			}
+			return nil
+		})
+	}
+	await("/leadingz?room", http.StatusOK)
+	for range 11 {
+		m.client().must("+PONG", "PING")
+	}
+	await("/leadingz?room", http.StatusServiceUnavailable)
+	await("/leadingz", http.StatusOK)
+}

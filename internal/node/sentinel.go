@@ -106,10 +106,12 @@ func (h *sentinelHost) stop() {
 // serving returns nil if clients should use this node now, or the reason why not.
 func (n *Node) serving() error { return n.fitForClients((*core.Core).Serving) }
 
-// leading is like serving, but the node must also lead a tablet. Half of its connections must be free, for those that a load balancer sends
-// before its next check.
-func (n *Node) leading() error {
-	if err := n.fitForClients((*core.Core).Leading); err != nil {
+// leading is like serving, but the node must also lead a tablet.
+func (n *Node) leading() error { return n.fitForClients((*core.Core).Leading) }
+
+// leadingWithRoom is like leading, but half of the connections must be free, for those that a load balancer sends before its next check.
+func (n *Node) leadingWithRoom() error {
+	if err := n.leading(); err != nil {
 		return err
 	}
 	if m := n.server.Load().Metrics(); 2*m.Connections > m.MaxConnections {

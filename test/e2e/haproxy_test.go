@@ -44,7 +44,7 @@ func TestHAProxyUsesTheRoomOfAllNodes(t *testing.T) {
 	}
 	for _, n := range c.Nodes { // with more than half of its connections, the leader asks for no further ones
 		burst(n.Addr, 51)
-		awaitPage(t, n, "/leadingz", http.StatusServiceUnavailable)
+		awaitPage(t, n, "/leadingz?room", http.StatusServiceUnavailable)
 	}
 }
 

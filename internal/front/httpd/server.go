@@ -34,6 +34,8 @@ type Config struct {
 	Serving func() error
 	// Leading is like Serving, but the node must also lead a tablet. If it is nil, Serving answers.
 	Leading func() error
+	// LeadingWithRoom answers /leadingz?room: the node must also have room for further clients. If it is nil, Leading answers.
+	LeadingWithRoom func() error
 	// Expendable returns nil if the cluster tolerates the loss of this node, or the reason why it does not. It may
 	// query other nodes for a few seconds. If it is nil, the node is never expendable. A caveat tells what fails all the same.
 	Expendable func(context.Context) (caveat string, err error)
@@ -72,6 +74,9 @@ func Handler(cfg Config) http.Handler {
 	if cfg.Leading == nil {
 		cfg.Leading = cfg.Serving
 	}
+	if cfg.LeadingWithRoom == nil {
+		cfg.LeadingWithRoom = cfg.Leading
+	}
 	if cfg.Expendable == nil {
 		cfg.Expendable = func(context.Context) (string, error) { return "", errors.New("this node cannot tell") }
 	}
@@ -82,7 +87,14 @@ func Handler(cfg Config) http.Handler {
 	})
 	mux.HandleFunc("GET /readyz", check("ready", cfg.Ready))
 	mux.HandleFunc("GET /servingz", check("serving", cfg.Serving))
-	mux.HandleFunc("GET /leadingz", check("leading", cfg.Leading))
+	leading, withRoom := check("leading", cfg.Leading), check("leading with room", cfg.LeadingWithRoom)
+	mux.HandleFunc("GET /leadingz", func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Query().Has("room") {
+			withRoom(w, r)
+		} else {
+			leading(w, r)
+		}
+	})
 	mux.HandleFunc("GET /expendable", func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithTimeout(r.Context(), expendableTimeout)
 		defer cancel()
