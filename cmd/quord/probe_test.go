@@ -79,6 +79,9 @@ func TestAnotherProbeEndsTheWait(t *testing.T) {
 	hook := make(chan string)
 	go func() { hook <- probe("--wait", "1m", "--while-resolves", "localhost") }()
 	<-asked
+	if said := probe("--wait", "1ns"); !strings.Contains(said, "not expendable") { // an operator's own probe comes and goes
+		t.Errorf("a further probe: %q", said)
+	}
 	if said := probe("--end-wait"); said != "0 the waiting probe gives up\n" {
 		t.Fatalf("--end-wait: %q", said)
 	}
