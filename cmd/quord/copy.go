@@ -207,7 +207,7 @@ func (a *app) importKeys() *cobra.Command {
 		file := migrate.File{Path: strings.Join(args, ""), Stdin: a.in, Skip: skip, NoFunctions: noFunctions, NoIndexes: noIndexes}
 		origin, run := file.Origin(), func() error { return migrate.Import(cmd.Context(), file, to, p) }
 		if from != "" {
-			source, err := sourceAt(from, to.Database)
+			source, err := a.sourceAt(from, to.Database)
 			if err != nil {
 				return err
 			}
@@ -247,7 +247,7 @@ func (a *app) allowImport(ctx context.Context, t *target, to *migrate.Target, fr
 }
 
 // sourceAt returns the source at a URL. database is the one to copy if the URL names none.
-func sourceAt(url string, database int) (*migrate.Source, error) {
+func (a *app) sourceAt(url string, database int) (*migrate.Source, error) {
 	l, named, err := client.ParseAddress(url)
 	if err != nil {
 		return nil, usagef("--from: %w", err)
@@ -255,6 +255,7 @@ func sourceAt(url string, database int) (*migrate.Source, error) {
 	if named {
 		database = l.Database
 	}
+	a.warnOfDamage(&l)
 	l.Foreign = true
 	return &migrate.Source{Deployment: deployment.New(l), Database: database}, nil
 }

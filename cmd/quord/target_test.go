@@ -75,3 +75,26 @@ func TestAURLOverridesTheVariables(t *testing.T) {
 		}
 	}
 }
+
+// A damaged authority would be noticed only when the nodes begin to use it.
+func TestAVerbNamesADamagedAuthority(t *testing.T) {
+	ca, err := authority.New("test", time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	file, good := filepath.Join(t.TempDir(), "ca.pem"), authority.Describe(ca).Certificate
+	for text, warnings := range map[string]int{good: 0, good + good[:100]: 1} {
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		for _, flag := range []string{"--cacert=" + file, "--addr=rediss://localhost?cacert=" + file} {
+			var said strings.Builder
+			a, cmd := app{err: &said}, &cobra.Command{RunE: func(*cobra.Command, []string) error { return nil }}
+			a.targetFlags(cmd)
+			cmd.SetArgs([]string{flag})
+			if err := cmd.Execute(); err != nil || strings.Count(said.String(), "is damaged") != warnings {
+				t.Errorf("%s: %v, and %q; want %d warnings", flag, err, &said, warnings)
+			}
+		}
+	}
+}

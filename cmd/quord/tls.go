@@ -49,6 +49,21 @@ func (a *app) tlsFlags(cmd *cobra.Command, t *target) {
 		return nil
 	}
 	a.certificateFlags(cmd, t)
+	readFiles := cmd.PreRunE
+	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {
+		if err := readFiles(cmd, args); err != nil {
+			return err
+		}
+		a.warnOfDamage(&t.url)
+		return nil
+	}
+}
+
+// warnOfDamage names the damaged blocks in the files of a login. The intact ones may work only until the next rotation.
+func (a *app) warnOfDamage(l *client.Login) {
+	for _, problem := range l.FileProblems() {
+		fmt.Fprintf(a.err, "quord: only the intact blocks of a file are in use: %v\n", problem)
+	}
 }
 
 // plainAdvice is the client.Login.PasswordAdvice for a target that keepsPlain.

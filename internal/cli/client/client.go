@@ -172,6 +172,7 @@ func (c *Client) Explain(ctx context.Context, err error) error {
 	var op *net.OpError
 	var dns *net.DNSError
 	var certificate *tls.CertificateVerificationError
+	ownProblem := c.own.problem()
 	switch {
 	case errors.As(err, &certificate):
 		advice := nodeCertificateAdvice(certificate.Err)
@@ -181,6 +182,8 @@ func (c *Client) Explain(ctx context.Context, err error) error {
 			advice = "; for a private CA, add ?cacert=FILE to the URL"
 		}
 		return refusedCertificate{fmt.Errorf("the certificate of %s is not accepted: %w%s", c.Addr, certificate.Err, advice)}
+	case errors.As(err, &op) && op.Op == "remote error" && ownProblem != nil:
+		return refusedCertificate{fmt.Errorf("%s refuses the connection: %w; %w", c.Addr, op.Err, ownProblem)}
 	case errors.As(err, &op) && op.Op == "remote error" && !c.Foreign:
 		return refusedCertificate{fmt.Errorf("%s refuses the connection: %w; its log says why. "+
 			"A cluster has no certificates of its own before `quord set format 2`. "+

@@ -38,8 +38,9 @@ type Login struct {
 	// PasswordAdvice replaces the usual advice for a server that asks for a password, unless it is empty.
 	PasswordAdvice string
 
-	firstTLS    *tls.Config  // TLS of the first server, after At
-	authorities *authorities // the file of TLS.RootCAs, or nil
+	firstTLS    *tls.Config     // TLS of the first server, after At
+	authorities *authorities    // the file of TLS.RootCAs, or nil
+	own         *ownCertificate // the files of TLS.GetClientCertificate, or nil
 }
 
 // Greeting is a command that prepares a connection.

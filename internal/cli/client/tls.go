@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"net"
+	"slices"
 )
 
 // UseTLS makes the login use TLS, if it does not yet. cacert names a file with the authorities to trust; "" means the system's.
@@ -106,9 +107,19 @@ func (e refusedCertificate) Is(target error) bool { return target == ErrCertific
 var ErrCertificate = errors.New("a certificate is refused")
 
 // UseCertificate makes the login use TLS with a client certificate. keyFile may be "" if certFile has the key too.
-func (l *Login) UseCertificate(certFile, keyFile string) (err error) {
-	if err = l.UseTLS(""); err == nil {
-		l.TLS.GetClientCertificate, err = ownCertificate(certFile, cmp.Or(keyFile, certFile))
+func (l *Login) UseCertificate(certFile, keyFile string) error {
+	own := &ownCertificate{certFile: certFile, keyFile: cmp.Or(keyFile, certFile)}
+	if own.read() == nil {
+		return own.err
 	}
-	return err
+	if err := l.UseTLS(""); err != nil {
+		return err
+	}
+	l.own, l.TLS.GetClientCertificate = own, own.show
+	return nil
+}
+
+// FileProblems returns the errors of the latest reads of the login's files for TLS, such as a damaged block.
+func (l *Login) FileProblems() []error {
+	return slices.DeleteFunc([]error{l.authorities.problem(), l.own.problem()}, func(err error) bool { return err == nil })
 }
