@@ -109,7 +109,7 @@ func (n *Node) serving() error { return n.fitForClients((*core.Core).Serving) }
 // leading is like serving, but the node must also lead a tablet.
 func (n *Node) leading() error { return n.fitForClients((*core.Core).Leading) }
 
-// leadingWithRoom is like leading, but half of the connections must be free, for those that a load balancer sends before its next check.
+// leadingWithRoom is like leading, but half of the connections must be free. A load balancer may send many before its next check.
 func (n *Node) leadingWithRoom() error {
 	if err := n.leading(); err != nil {
 		return err
