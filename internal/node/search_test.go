@@ -74,7 +74,7 @@ func TestOperatorsSeeAnIndex(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	v.get("/console/notable", 200, `"name":"\u003ci\u003e\\n","documents":40,"failures":1,"counted_percent":100`)
+	v.get("/console/notable", 200, `"name":"\"\u003ci\u003e\\n\"","documents":40,"failures":1,"counted_percent":100`)
 	if used, told := (&backend{m.node}).Shards().Bytes, m.node.SearchBytes(); told == 0 || max(used-told, told-used) > 1<<20 {
 		t.Errorf("the shards take %d bytes, and the collector allows for %d", used, told)
 	}
