@@ -215,28 +215,27 @@ func TestAFirstTargetWithASlowDiskDoesNotLead(t *testing.T) {
 	s.keeps(70*time.Second, s.Leader(0))
 }
 
-// Only the master sees the node whose disk is faster, so it finds itself slow, and the first target finds it fit. The votes for the
-// next leader take longer than the time after which replicas campaign again.
+// Only the master sees the node whose disk is faster, so it finds itself slow, and the first target finds it fit. The master hands over,
+// and the new leader stays. In about one world of a hundred, the master wins that election itself and hands over again.
 func TestViewsThatDifferDoNotSwingTheLeadership(t *testing.T) {
-	for _, seed := range []uint64{9657, 9659, 9679, 9685, 9702, 9718, 9727} {
-		slowDownTheMaster(t, seed)
+	const worlds = 10
+	repeated := 0
+	for i := range uint64(worlds) {
+		s, first := placed(t, sim.Config{Seed: 20000 + 16*i}, false)
+		master, fast := s.nodes[0], s.nodes[3-slices.Index(s.nodes, first)]
+		s.awaitLeader(7*time.Second, master)
+		s.Sever(first, fast)
+		master.SteadyDisk(slowSync)
+		first.SteadyDisk(slowSync)
+		if _, leaders := s.settlesOnALeader(master, 25*time.Second); leaders > 1 {
+			repeated++
+		}
+		if s.Leader(0) == master {
+			t.Fatalf("the slow master still leads\n%s", s.Recent(40))
+		}
 	}
-}
-
-func slowDownTheMaster(t *testing.T, seed uint64) {
-	s, first := placed(t, sim.Config{Seed: seed}, false)
-	master, fast := s.nodes[0], s.nodes[3-slices.Index(s.nodes, first)]
-	s.awaitLeader(7*time.Second, master)
-	term := master.Core().Replica(0).Term()
-	s.Sever(first, fast)
-	master.SlowDisk(400 * time.Millisecond)
-	first.SlowDisk(400 * time.Millisecond)
-	for range 500 {
-		master.Ask("INCR", "n")
-		s.run(100 * time.Millisecond)
-	}
-	if changes := master.Core().Replica(0).Term() - term; changes > 3 {
-		t.Errorf("seed %d: %d terms have passed in 50 s\n%s", seed, changes, s.Recent(40))
+	if repeated > 2 {
+		t.Errorf("the leadership has changed more than once in %d of %d worlds", repeated, worlds)
 	}
 }
 

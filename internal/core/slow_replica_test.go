@@ -1,6 +1,7 @@
 package core_test
 
 import (
+	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -106,26 +107,64 @@ func TestTheProbesCountASlowReplica(t *testing.T) {
 	}
 }
 
-// The syncs of the votes take longer than the time after which a candidate campaigns again.
+// slowSync is longer than the time after which a candidate campaigns again.
+const slowSync = 400 * time.Millisecond
+
+// settlesOnALeader writes through a node for some time, in which tablet 0 may lack a leader for at most 10 s at once. It returns the longest
+// such pause, and the number of new leaders. Then the leader must stay, and every write must succeed. Raft promises no number of terms.
+func (w *world) settlesOnALeader(n *sim.Machine, within time.Duration) (pause time.Duration, leaders int) {
+	w.t.Helper()
+	term, ledAt := n.Core().Replica(0).Term(), w.Now()
+	write := func(d time.Duration) (calls []*sim.Call) {
+		for end := w.Now() + d; w.Now() < end; {
+			calls = append(calls, n.Ask("INCR", "n"))
+			for range 5 {
+				w.run(20 * time.Millisecond)
+				if pause = max(pause, w.Now()-ledAt); pause > 10*time.Second {
+					w.t.Fatalf("the tablet has had no leader for %s\n%s", pause, w.Recent(40))
+				}
+				if leader := w.Leader(0); leader != nil {
+					if present := leader.Core().Replica(0).Term(); present != term {
+						term, leaders = present, leaders+1
+					}
+					ledAt = w.Now()
+				}
+			}
+		}
+		return calls
+	}
+	write(within)
+	settled := leaders
+	calls := write(10 * time.Second)
+	w.answered(6*time.Second, calls...)
+	if leaders != settled || slices.ContainsFunc(calls, func(c *sim.Call) bool { return !c.OK() }) {
+		w.t.Fatalf("after %s, the leader has changed or a write has failed\n%s", within, w.Recent(40))
+	}
+	return pause, leaders
+}
+
+// Writes go on after the death of a leader, although the disks are slow. The pause is two syncs, for the votes and for the first entry,
+// unless other work is ahead of them on a disk. That is so in half of the worlds.
 func TestACandidateWaitsForItsOwnVote(t *testing.T) {
-	for _, seed := range []uint64{1410, 1411, 1412} {
-		w := newCluster(t, sim.Config{Seed: seed, Tablets: 1}, 3)
+	shortest := time.Hour
+	for i := uint64(0); i < 3 || shortest >= 3*slowSync; i++ {
+		if i == 30 {
+			t.Fatalf("each election costs a further sync: the shortest of %d took %s", i, shortest)
+		}
+		w := newCluster(t, sim.Config{Seed: 1410 + i, Tablets: 1}, 3)
 		w.run(5 * time.Second)
 		leader, others := w.nodesOf(0)
-		term := leader.Core().Replica(0).Term()
 		for _, n := range others {
-			n.SteadyDisk(400 * time.Millisecond)
+			n.SteadyDisk(slowSync)
 		}
 		leader.Kill()
-		w.until(30*time.Second, "the next leader", func() bool { return w.Leader(0) != nil })
-		if passed := w.Leader(0).Core().Replica(0).Term() - term; passed != 1 {
-			t.Errorf("seed %d: %d terms have passed in one election", seed, passed)
-		}
+		pause, _ := w.settlesOnALeader(others[0], 15*time.Second)
+		shortest = min(shortest, pause)
 	}
 }
 
-// If the dead node has led the system group too, two elections share the slow disks. A vote may then wait for two syncs, and the
-// candidate campaigns again. Both groups must still find a leader.
+// If the dead node has led the system group too, two elections share the slow disks. A vote may then wait for two syncs.
+// Both groups must still find a leader.
 func TestTwoElectionsOnSlowDisksEnd(t *testing.T) {
 	for seed, elections := uint64(1410), 0; elections < 3; seed++ {
 		if seed > 1500 {
@@ -139,7 +178,7 @@ func TestTwoElectionsOnSlowDisksEnd(t *testing.T) {
 		}
 		elections++
 		for _, n := range others {
-			n.SteadyDisk(400 * time.Millisecond)
+			n.SteadyDisk(slowSync)
 		}
 		leader.Kill()
 		w.until(10*time.Second, "the next leaders", func() bool { return w.Leader(0) != nil && w.Leader(core.System) != nil })

@@ -21,25 +21,20 @@ type election struct {
 	campaignAt  time.Duration // 0: no campaign is scheduled
 	campaigns   int           // campaigns since this replica last knew a leader
 	heartbeatAt time.Duration // when a leader sends its next heartbeat
-	// votedUntil is until when the first append of the candidate that got this replica's vote may be under way.
+	heldAt      time.Duration // when the group last began to wait for a sync, as it does for a vote
+	// votedUntil is until when the candidate that got this replica's vote may need to win, and to send its first append.
 	votedUntil time.Duration
-	// voteLate is set if a campaign fell due while this replica's vote waited for the disk.
-	voteLate bool
 	// yieldUntil is until when this replica lets the candidate yieldTo, which has a better rank, campaign alone.
 	yieldUntil time.Duration
 	yieldTo    uint64
 	// handedTerm is the latest term for which a leader has asked this replica to succeed it.
 	handedTerm uint64
-	// handedUntil is until when a replica that was asked to take over waits for votes. They may take two slow syncs, and another campaign
-	// would make them worthless.
-	handedUntil time.Duration
 }
 
 func (e *election) start(now time.Duration) { e.started = now }
 
 func (e *election) heardLeader(now time.Duration) {
 	e.lastHeard, e.everHeard, e.campaignAt, e.campaigns = now, true, 0, 0
-	e.voteLate = false
 }
 
 // maxDoublings bounds the exponential backoff between campaigns: at most 16 leases, and as much again as jitter.
@@ -168,14 +163,13 @@ func (g *Group) Tick(now time.Duration, rank int, live func(ident.NodeID) bool) 
 	if now < e.campaignAt {
 		return e.campaignAt
 	}
-	// A vote counts only after its sync, also a candidate's own. The candidate then needs time to win, and a new campaign would depose it.
-	voting := g.work.held && g.log.hard.Vote != 0
-	if e.voteLate = e.voteLate || voting; voting || refusesToLead(g) {
-		return now + t.Stagger
+	// A vote counts only after its sync, also a candidate's own, and a new campaign would make it worthless. The other votes may wait for
+	// a sync that is under way and then for their own, so they get twice the time that this one has taken.
+	if g.work.held && g.log.hard.Vote != 0 {
+		e.votedUntil = now + g.cfg.Links.Wait(t.Stagger+min(2*(now-e.heldAt), t.Lease<<maxDoublings), 2)
 	}
-	if e.voteLate {
-		e.voteLate, e.campaignAt = false, now+e.timeout(g)
-		return e.campaignAt
+	if now < e.votedUntil || refusesToLead(g) {
+		return now + t.Stagger
 	}
 	e.campaignAt = 0
 	if err := g.raft.Campaign(); err == nil {
@@ -189,7 +183,7 @@ func (g *Group) Tick(now time.Duration, rank int, live func(ident.NodeID) bool) 
 
 // schedule sets the time of the next campaign. It is not before the end of any lease that may depend on this replica.
 func (e *election) schedule(g *Group, now time.Duration, rank int) {
-	at := max(now, e.started+g.cfg.Timing.Lease, e.votedUntil, e.handedUntil)
+	at := max(now, e.started+g.cfg.Timing.Lease, e.votedUntil)
 	if e.everHeard {
 		at = max(at, e.lastHeard+g.cfg.Timing.Lease)
 	}
@@ -292,7 +286,7 @@ func (g *Group) updateLeadership(now time.Duration, rd *raft.Ready) {
 		g.compare, g.earlier = comparison{}, earlierCommit{g.log.hard.Commit, g.log.hard.Commit, now}
 		g.clock.lead(g.head.state.Time, now)
 		g.applier.Expiries().Forget()
-		g.elect.campaignAt, g.elect.campaigns, g.elect.handedUntil = 0, 0, 0
+		g.elect.campaignAt, g.elect.campaigns = 0, 0
 		g.elect.heartbeatAt = now + g.cfg.Timing.Heartbeat
 	case !leading && g.leading:
 		g.leading, g.retention.rounds = false, nil

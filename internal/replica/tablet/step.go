@@ -38,7 +38,7 @@ func (g *Group) Step(now time.Duration, from ident.NodeID, encoded []byte) error
 		if refusesToLead(g) {
 			return nil
 		}
-		g.elect.handedTerm, g.elect.handedUntil = m.GetTerm()+1, now+answerWithin
+		g.elect.handedTerm = m.GetTerm() + 1
 	case pb.MsgPreVoteResp:
 		if now < g.elect.yieldUntil {
 			return nil

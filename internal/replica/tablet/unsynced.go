@@ -31,7 +31,7 @@ type promises struct {
 
 // hold keeps the group from taking another Ready until the turn is on disk.
 func (g *Group) hold(t *Turn) {
-	g.work.held = true
+	g.work.held, g.elect.heldAt = true, t.Now
 	t.promises.next = append(t.promises.next, promise{group: g})
 }
 
