@@ -21,9 +21,10 @@ func TestAnExpiredKeyCountsOnce(t *testing.T) {
 	}
 	p.flush()
 
-	// The read is repeated after the log has recorded its time.
-	for _, recorded := range []int64{someTime, someTime + 11} {
-		p.machine.Read(&ReadContext{State: p.store, Time: someTime + 11, Recorded: recorded, Lookups: lookups}, []request.Command{words("GET", "d")}, nil)
+	// The read is repeated after an Expiry entry, also if it has the time of the last entry.
+	for _, repeated := range []bool{false, true} {
+		r := ReadContext{State: p.store, Time: someTime + 11, Recorded: someTime + 11, AfterExpiry: repeated, Lookups: lookups}
+		p.machine.Read(&r, []request.Command{words("GET", "d")}, nil)
 	}
 	if _, missed := lookups.Load(); missed != 1 {
 		t.Errorf("a read counts %d misses", missed)

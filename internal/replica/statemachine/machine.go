@@ -213,6 +213,8 @@ type ReadContext struct {
 	// Recorded is State.Time. Fields of hashes that had expired by then have expired for every later leader, so a read need not wait for
 	// their deletion. 0 means unknown.
 	Recorded int64
+	// AfterExpiry is set if the read has waited for an Expiry entry. It is then not repeated, even if it finds expired keys.
+	AfterExpiry bool
 	// Micros is State.Micros.
 	Micros int64
 	// Seed feeds the random choices of commands.

@@ -210,8 +210,7 @@ func (g *Group) mayEvaluate(rd *read) bool {
 
 // evaluation is the evaluation of a read over one state.
 type evaluation struct {
-	context  *statemachine.ReadContext
-	recorded bool // the read waited for an Expiry entry, and is executed at the time that the log has recorded
+	context *statemachine.ReadContext
 
 	replies [][]byte
 	expired statemachine.KeyList
@@ -225,11 +224,10 @@ func (g *Group) newEvaluation(now time.Duration, rd *read) evaluation {
 	if g.cfg.Sharing != nil {
 		r.Shared = g.cfg.Sharing(g)
 	}
-	recorded := rd.expiry != 0 && rd.expiry <= g.head.state.Time
-	if recorded {
-		r.Time = g.head.state.Time
+	if rd.expiry != 0 && rd.expiry <= g.head.state.Time {
+		r.Time, r.AfterExpiry = g.head.state.Time, true
 	}
-	return evaluation{context: &r, recorded: recorded}
+	return evaluation{context: &r}
 }
 
 func (e *evaluation) run(m statemachine.Machine, commands []request.Command) {
@@ -259,7 +257,7 @@ func (g *Group) endRead(now time.Duration, rd read, e *evaluation) (size int) {
 			return size
 		}
 	}
-	if len(e.expired) == 0 || e.recorded {
+	if len(e.expired) == 0 || e.context.AfterExpiry {
 		rd.waiter.Ended(request.Done, e.replies)
 		return size
 	}
