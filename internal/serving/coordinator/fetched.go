@@ -42,7 +42,7 @@ type fetched struct {
 	// time and room are those of tablet 0, for commands without keys.
 	time int64
 	room request.Outcome
-	// micros is the highest txn.Answer.Micros of the tablets.
+	// micros is the highest one of the parts.
 	micros int64
 	// sparing is set if records may lack their values. spared counts the wants that permit it.
 	sparing bool
@@ -76,6 +76,7 @@ type part struct {
 	slots  slot.Range
 	silent bool
 	first  *txn.Answer // nil until the tablet has answered
+	micros int64       // its latest answer to TIME; see learnMicros
 	wants  []txn.Want  // for the next fetch
 	keys   []*keyData
 	share  share
@@ -424,8 +425,9 @@ var errConflict = errors.New("the data has changed")
 // learn adds a tablet's answer to wants. It leaves the wants that remain in the part.
 func (f *fetched) learn(p *part, wants []txn.Want, a *txn.Answer, cache *cache) error {
 	if p.first == nil {
-		p.first, f.micros = a, max(f.micros, a.Micros)
+		p.first = a
 	}
+	f.learnMicros(p, a)
 	if a.Basis != p.first.Basis || len(a.Found) > len(wants) || f.all && len(a.Sizes) != record.Databases {
 		return errConflict
 	}
