@@ -82,6 +82,9 @@ func (c *Core) tickGroup(p *tabletState) {
 	p.quiescent = g.Quiescent()
 	if g.Leading() {
 		next = min(next, c.observeClocks(p))
+		if p.id != System {
+			next = min(next, g.RefreshRecorded(c.now.Mono))
+		}
 		more, err := g.Sweep(c.now.Mono)
 		if errors.Is(err, kv.ErrCorrupt) {
 			g.NoteCorruption(err)

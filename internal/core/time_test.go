@@ -198,6 +198,18 @@ func TestOffForMonths(t *testing.T) {
 			for _, words := range []string{"GET " + key(0), "SET " + key(0) + " v EX 3600"} {
 				w.mustRefuse(w.nodes, 0, request.NewCommand(bytes.Fields([]byte(words))...), "time_unconfirmed", "quord set time now")
 			}
+			for _, kind := range []request.Kind{request.Quorum, request.Session, request.Stale} {
+				var calls []*sim.Call
+				for _, n := range w.nodes {
+					calls = append(calls, n.AskAt(request.Level{Kind: kind, Age: time.Hour}, "GET", key(0)))
+				}
+				for _, c := range calls {
+					w.until(10*time.Second, "the refusal", c.Over)
+					if got := c.Reply(); !strings.Contains(got, "quord set time now") {
+						t.Errorf("a read at the level %s gets %q", request.Level{Kind: kind, Age: time.Hour}, got)
+					}
+				}
+			}
 			confirm(w)
 			w.run(10 * time.Second)
 			if got := w.must(w.nodes[0], "GET", key(0)); got != "_\r\n" {
@@ -207,6 +219,21 @@ func TestOffForMonths(t *testing.T) {
 				t.Errorf("%+v", s)
 			}
 		})
+	}
+}
+
+// The days without a write do not count as downtime.
+func TestARebootAfterAnIdleMonth(t *testing.T) {
+	for _, nodes := range []int{1, 3} {
+		w := newRing(t, 260, nodes)
+		w.must(w.nodes[0], "SET", key(0), "v")
+		for range 2 { // running for so long would take the simulation hours
+			w.switchOff(tabletime.DowntimeLimit/2+24*time.Hour, true)
+		}
+		w.switchOff(time.Minute, false)
+		if got := w.must(w.nodes[0], "GET", key(0)); got != "$1\r\nv\r\n" {
+			t.Errorf("%d nodes: %q", nodes, got)
+		}
 	}
 }
 

@@ -15,6 +15,8 @@ type clock struct {
 	timeSets uint64 // value of State.TimeSets when this clock was last set
 	// adrift is set while no majority of wall clocks confirms the tablet time.
 	adrift bool
+	// refreshAt is the earliest time for the next entry of RefreshRecorded.
+	refreshAt time.Duration
 
 	sweep  sweep
 	merges merges
@@ -63,6 +65,22 @@ func (g *Group) recordTime(now time.Duration) {
 	if g.clock.adrift && g.clock.Now(now)-g.Recorded() > tabletime.StepGap.Milliseconds() {
 		g.Expire(now, nil)
 	}
+}
+
+// maxUnrecorded is the age of the last entry at which an idle tablet records its time. refreshAgain is the pause between two attempts.
+const maxUnrecorded, refreshAgain = 24 * time.Hour, time.Hour
+
+// RefreshRecorded proposes an entry with the current time if the last one is a day old. After a start, the days without a write would
+// otherwise count as downtime (tabletime.DowntimeLimit). It returns when a quiescent leader needs the next call.
+func (g *Group) RefreshRecorded(now time.Duration) (again time.Duration) {
+	if left := maxUnrecorded.Milliseconds() - max(g.clock.Now(now)-g.Recorded(), 0); left > 0 {
+		return now + time.Duration(left)*time.Millisecond
+	}
+	if g.Serving() && !g.AwaitsTime() && now >= g.clock.refreshAt {
+		g.clock.refreshAt = now + refreshAgain
+		g.Expire(now, nil)
+	}
+	return now + refreshAgain
 }
 
 // setTime is the command that sets the tablet time. The client sends it without arguments. The leader adds by how

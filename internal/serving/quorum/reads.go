@@ -12,6 +12,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/tablet"
+	"github.com/quorddb/quord/internal/replica/tabletime"
 	"github.com/quorddb/quord/internal/serving"
 	"github.com/quorddb/quord/internal/serving/longread"
 )
@@ -249,8 +250,13 @@ func (q *quorumRead) expire() {
 	q.fallShort(answers, request.Unknown)
 }
 
-// readAt executes reads at this node's replica once it has applied the log up to an index.
+// readAt executes reads at this node's replica once it has applied the log up to an index. If the replica's time is far behind the wall
+// clock, as after a start, any key may have expired. Only the leader can decide that, so the read is left to it.
 func (c *Reads) readAt(g *tablet.Group, index uint64, commands []request.Command, w tablet.Waiter) request.Outcome {
+	if c.node.Clock.Wall-g.Time(c.node.Now) > tabletime.StepLimit.Milliseconds() {
+		w.Ended(request.NotLeader, nil)
+		return request.Accepted
+	}
 	o := g.ReadAt(c.node.Now, index, commands, w)
 	c.node.Touch(g.Tablet()) // it may have to delete an expired key first
 	return o
