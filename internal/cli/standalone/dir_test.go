@@ -123,7 +123,7 @@ func TestUnreadableAppendOnlyFilesStopTheStart(t *testing.T) {
 		t.Errorf("the start ends with %v", err)
 	}
 	later := Dir{Path: nodeDir, redis: redisDir{".", redisconf.Files{AOF: "a.aof", AOFDir: "log"}}}
-	if err := later.checkNewFiles(func() bool { return true }, nil); err == nil {
+	if err := later.checkNewFiles(func(bool) bool { return true }, nil); err == nil {
 		t.Error("an empty node starts again")
 	}
 }

@@ -232,7 +232,7 @@ func (w *world) open(files redisconf.Files) (imported bool, log string, _ error)
 	}
 	var lines strings.Builder
 	if d.source == "" {
-		err = d.checkNewFiles(func() bool { return len(w.nodeKeys()) == 0 }, slog.New(slog.NewTextHandler(&lines, nil)))
+		err = d.checkNewFiles(func(bool) bool { return len(w.nodeKeys()) == 0 }, slog.New(slog.NewTextHandler(&lines, nil)))
 	} else {
 		keys, _ := w.redisKeys()
 		w.put(nodeDir+"/keys", strings.Join(keys, " "))

@@ -30,7 +30,7 @@ func (d *Dir) Prepare(ctx context.Context, s *redisconf.Settings, connect func()
 	if d.source != "" {
 		err = d.importData(ctx, login, log)
 	} else {
-		err = d.checkNewFiles(func() bool { return isEmpty(ctx, c) }, log)
+		err = d.checkNewFiles(func(ifUnknown bool) bool { return isEmpty(ctx, c, ifUnknown) }, log)
 	}
 	if err == nil && (d.RanBefore || d.source != "") {
 		err = keepKeys(ctx, c, s, log)
@@ -82,12 +82,15 @@ func (d *Dir) importData(ctx context.Context, login client.Login, log *slog.Logg
 	return nil
 }
 
-// isEmpty reports whether the node is known to have no keys.
-func isEmpty(ctx context.Context, c *client.Client) bool {
+// isEmpty reports whether the node has no keys. It returns ifUnknown if the node cannot count them now.
+func isEmpty(ctx context.Context, c *client.Client, ifUnknown bool) bool {
 	for database := range record.Databases {
 		replies, err := c.Exchange(ctx, [][]any{{"SELECT", database}, {"DBSIZE"}})
-		if err != nil || replies[1] != int64(0) {
-			return false
+		if err != nil {
+			return ifUnknown
+		}
+		if keys, counted := replies[1].(int64); !counted || keys > 0 {
+			return !counted && ifUnknown
 		}
 	}
 	return true
@@ -113,7 +116,7 @@ func keepKeys(ctx context.Context, c *client.Client, s *redisconf.Settings, log 
 	stored := map[string]string{limitName: field("maxmemory"), policyName: field("maxmemory_policy")}
 	used, known := eviction.ParseLimit(field("used_memory_dataset"))
 	unchanged := stored[limitName] == strconv.FormatUint(limit, 10) && strings.EqualFold(stored[policyName], s.Parameters[policyName])
-	if unchanged || known && used <= limit && (used > 0 || isEmpty(ctx, c)) { // a node whose disk stalls reports 0
+	if unchanged || known && used <= limit && (used > 0 || isEmpty(ctx, c, false)) { // a node whose disk stalls reports 0
 		return nil
 	}
 	log.Warn("the limit from the settings of the image is not applied, because it would evict keys: to apply it, move it to the command",

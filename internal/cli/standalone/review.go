@@ -110,8 +110,8 @@ func (d *Dir) retire() error {
 }
 
 // checkNewFiles records the start of an existing or empty node, and tells of the files of Redis that it does not load.
-func (d *Dir) checkNewFiles(nodeIsEmpty func() bool, log *slog.Logger) error {
-	if err := d.redis.checkReadable(); err != nil && nodeIsEmpty() {
+func (d *Dir) checkNewFiles(nodeIsEmpty func(ifUnknown bool) bool, log *slog.Logger) error {
+	if err := d.redis.checkReadable(); err != nil && nodeIsEmpty(false) {
 		return err
 	}
 	if len(d.ignored) > 0 {
@@ -131,10 +131,10 @@ func (d *Dir) checkNewFiles(nodeIsEmpty func() bool, log *slog.Logger) error {
 }
 
 // takeNote puts a start that has succeeded into the record.
-func (d *Dir) takeNote(nodeIsEmpty func() bool) {
+func (d *Dir) takeNote(nodeIsEmpty func(ifUnknown bool) bool) {
 	d.lineage.Key = describe(node.KeyPath(d.Path))
 	d.lineage.Started(d.atStart)
-	if d.hasLaterWrites() && nodeIsEmpty() || len(d.fetchedEarlier()) > 0 { // the file may have the last copy of the data
+	if d.hasLaterWrites() && nodeIsEmpty(true) || len(d.fetchedEarlier()) > 0 { // the file may have the last copy of the data
 		d.lineage.KeepOwn = true
 	}
 }

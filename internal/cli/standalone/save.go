@@ -88,7 +88,7 @@ func sizeOfTree(dir string) (bytes uint64) {
 func (d *Dir) Leave(ctx context.Context, connect func() net.Conn, log *slog.Logger) error {
 	c := client.New(client.Login{Addr: "this node", Protocol: 2, Through: connect}, 0)
 	defer c.Close()
-	d.takeNote(func() bool { return isEmpty(ctx, c) })
+	d.takeNote(func(ifUnknown bool) bool { return isEmpty(ctx, c, ifUnknown) })
 	if _, err := d.Save(ctx, connect, operator.Job{}, log); err != nil {
 		return err
 	}
