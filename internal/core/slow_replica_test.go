@@ -151,7 +151,7 @@ func TestACandidateWaitsForItsOwnVote(t *testing.T) {
 		if i == 30 {
 			t.Fatalf("each election costs a further sync: the shortest of %d took %s", i, shortest)
 		}
-		w := newCluster(t, sim.Config{Seed: 1410 + i, Tablets: 1}, 3)
+		w := newCluster(t, sim.Config{Seed: 1410 + i, Tablets: 1, ReplaceAfter: time.Hour}, 3) // a new placement may move the leader
 		w.run(5 * time.Second)
 		leader, others := w.nodesOf(0)
 		for _, n := range others {
