@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -265,7 +264,7 @@ func TestAShortArchiveDoesNotSetAStandbyBackAfterACrash(t *testing.T) {
 }
 
 // A user without any command of Quord can follow into an ordinary cluster. After a promotion its commands change nothing: neither the one
-// that has stalled meanwhile, nor a new one, nor that of an earlier release.
+// that has stalled meanwhile, nor a new one.
 func TestAUserWithFewRightsCannotFollowAfterAPromotion(t *testing.T) {
 	t.Parallel()
 	ctx := within(t, 3*time.Minute, "the followers")
@@ -279,7 +278,6 @@ func TestAUserWithFewRightsCannotFollowAfterAPromotion(t *testing.T) {
 	spare.wantAt(ctx, t, "a", "2")
 	must(t, stalled.Process.Signal(syscall.SIGSTOP))
 
-	spare.forgetCopies(ctx, t, source, "15")
 	f := spare.startFollower(ctx, t, source, "--discard-writes")
 	expect(ctx, t, spare.Node, 0, "is promoted", "standby", "promote")
 	must(t, f.Wait())
@@ -289,69 +287,6 @@ func TestAUserWithFewRightsCannotFollowAfterAPromotion(t *testing.T) {
 	stalled.await(ctx, "no longer a standby", 1)
 	expect(ctx, t, spare.Node, 1, "no longer a standby", append([]string{"restore", source.dest, "--follow", "--replace"}, login...)...)
 	spare.wantAt(ctx, t, "a", "new")
-
-	earlier := redis.NewClient(&redis.Options{Addr: spare.Addr, Username: "plain", Password: "secret"})
-	defer earlier.Close()
-	awaitReply(ctx, t, earlier, "READONLY", "QUORD.ATTEMPT", "BEGIN", "import archive:0 into -1")
-	awaitReply(ctx, t, earlier, "READONLY", "QUORD.ATTEMPT", "BEGIN", "restore")
-	awaitReply(ctx, t, earlier, "NOPERM", "QUORD.ATTEMPT", "BEGIN", "my job")
-}
-
-// forgetCopies tells a cluster that its imports and followers have ended, as the error of `quord standby follow` advises.
-func (s site) forgetCopies(ctx context.Context, t *testing.T, source site, database string) {
-	t.Helper()
-	expect(ctx, t, s.Node, 0, "`quord del --db "+database+" --match 'quord:imported:*'`", "standby", "follow", source.dest, "--discard-writes", "--dry-run")
-	expect(ctx, t, s.Node, 0, "", "del", "--db", database, "--match", "quord:imported:*")
-}
-
-// Two followers of an earlier release have noted a key, and have lost their connections. One of them could not send CONFIG GET.
-func TestTheSetOfAnEarlierFollowerKeepsAClusterFromFollowing(t *testing.T) {
-	t.Parallel()
-	ctx := within(t, 3*time.Minute, "the standby")
-	source, spare := newSite(t), newSite(t)
-	source.do(ctx, t, "SET a 1")
-	source.archive(ctx, t)
-	for _, database := range []int{0, 15} {
-		lost := redis.NewClient(&redis.Options{Addr: spare.Addr, DB: database})
-		must(t, lost.SAdd(ctx, "quord:imported:old", "0:a").Err())
-		must(t, lost.Expire(ctx, "quord:imported:old", time.Hour).Err()) // as if its user could not send PERSIST
-		must(t, lost.Close())
-	}
-	until(ctx, t, func() bool { return !strings.Contains(spare.db.ClientList(ctx).Val(), "earlier-release") }, func() string { return "they stay connected" })
-
-	expect(ctx, t, spare.Node, 1, "not empty", "standby", "follow", source.dest)
-	expect(ctx, t, spare.Node, 0, "without --dry-run, this is an error", "standby", "follow", source.dest, "--discard-writes", "--dry-run")
-	spare.forgetCopies(ctx, t, source, "15")
-	expect(ctx, t, spare.Node, 1, "`quord del --db 0 --match", "standby", "follow", source.dest, "--discard-writes")
-	spare.do(ctx, t, "SET a writable", "DEL quord:imported:old") // as if it had expired
-	expect(ctx, t, spare.Node, 1, "want --discard-writes=2", "standby", "follow", source.dest, "--discard-writes")
-	spare.wantAt(ctx, t, "a", "writable")
-	spare.startFollower(ctx, t, source, "--discard-writes=2")
-	spare.wantAt(ctx, t, "a", "1")
-}
-
-// A follower of an earlier release has noted a key at another node, and stalls. Its SET would look like that of a program.
-func TestAStalledToolOfAnEarlierReleaseKeepsAClusterFromFollowing(t *testing.T) {
-	t.Parallel()
-	ctx := within(t, 3*time.Minute, "the standby")
-	source, c := newSite(t), newCluster(t, cluster.Config{Nodes: 3})
-	spare := site{c.Nodes[0], client(t, c.Nodes[0]), ""}
-	source.do(ctx, t, "SET a 1")
-	source.archive(ctx, t)
-	earlier := redis.NewClient(&redis.Options{Addr: c.Nodes[1].Addr})
-	defer earlier.Close()
-	must(t, earlier.SAdd(ctx, "quord:imported:old", "0:a").Err())
-	expect(ctx, t, spare.Node, 0, "", "set", "clients", "own")
-
-	expect(ctx, t, spare.Node, 1, "end that program", "standby", "follow", source.dest, "--discard-writes")
-	spare.do(ctx, t, "SET a writable")
-	spare.do(ctx, t, "QUORD.STANDBY 1") // as if the program had come while the role changed
-	expect(ctx, t, spare.Node, 1, "try again\nquord: the cluster refuses writes until", "standby", "follow", source.dest, "--discard-writes=2")
-	must(t, earlier.Close())
-	other := client(t, c.Nodes[1])
-	until(ctx, t, func() bool { return !strings.Contains(other.ClientList(ctx).Val(), "earlier-release") }, func() string { return "it stays connected" })
-	spare.startFollower(ctx, t, source, "--discard-writes=3")
-	spare.wantAt(ctx, t, "a", "1")
 }
 
 // A node that has missed the start of the follower must not take the standby for one without a follower, and advise --force.
@@ -364,7 +299,6 @@ func TestAPromotionAtANodeThatHasBeenAway(t *testing.T) {
 	source.archive(ctx, t)
 	must(t, away.Pause())
 	f := spare.startFollower(ctx, t, source)
-	f.await(ctx, "that uses this node", 1)
 	must(t, away.Resume())
 	expect(ctx, t, away, 0, "It has the keys as of", "standby", "promote")
 	must(t, f.Wait())
@@ -382,7 +316,6 @@ func TestAnImportCannotFollowAfterAPromotion(t *testing.T) {
 	stalled.await(ctx, "changes are followed", 1)
 	must(t, stalled.Process.Signal(syscall.SIGSTOP))
 
-	spare.forgetCopies(ctx, t, source, "15")
 	f := spare.startFollower(ctx, t, source, "--discard-writes")
 	must(t, f.Process.Signal(syscall.SIGTERM))
 	must(t, f.Wait())
@@ -452,11 +385,11 @@ func TestAStalledCopyEndsAtAPromotion(t *testing.T) {
 	expect(ctx, t, spare.Node, 0, "imported 1 key", "import", "--replace", "--from", source.Addr, "--user", "plain", "--password", "secret")
 }
 
-// A promoted cluster refuses the copies of earlier releases. It must not take a copy of the present one for such a copy.
+// A promoted cluster refuses a copy without a mark. So each kind of copy must have one, however it connects.
 func TestEachCopyWorksAfterAPromotion(t *testing.T) {
 	t.Parallel()
 	ctx := within(t, 3*time.Minute, "the copies")
-	source, other := newSite(t), newSite(t)
+	source := newSite(t)
 	n := newCluster(t, cluster.Config{Nodes: 1, Tablets: 1, Sentinel: true}).Nodes[0]
 	spare := site{n, client(t, n), t.TempDir()}
 	source.do(ctx, t, "SET a 1")
@@ -487,29 +420,6 @@ func TestEachCopyWorksAfterAPromotion(t *testing.T) {
 	copies([]string{"restore", folders[0], "--replace"}, usual, plain)
 	copies([]string{"import", "--from", source.Addr, "--replace"}, usual, sentinel, plain, shop)
 	expect(ctx, t, n, 0, "would have", "standby", "follow", source.dest, "--discard-writes", "--dry-run")
-
-	// A pipe has no job, so only its set of copied keys shows that it is marked.
-	binary, err := cluster.Binary()
-	must(t, err)
-	pipe := exec.CommandContext(ctx, binary, slices.Concat([]string{"import", "-", "--replace"}, sentinel)...)
-	var lines strings.Builder
-	for i := range 3000 { // a set of several parts is compared by its members
-		fmt.Fprintf(&lines, `,"0:%01000d"`, i)
-	}
-	pipe.Stdin = strings.NewReader(`{"key":"quord:imported:large","type":"set","value":["0:a"` + lines.String() + "]}\n")
-	if out, err := pipe.CombinedOutput(); err != nil {
-		t.Fatalf("the import from a pipe: %v\n%s", err, out)
-	}
-	expect(ctx, t, other.Node, 0, "imported", "import", "--from", n.Addr)
-	other.do(ctx, t, "SADD quord:imported:large surplus")
-	spare.do(ctx, t, "CONFIG RESETSTAT")
-	expect(ctx, t, other.Node, 0, "imported 1 key", "import", "--from", n.Addr, "--replace")
-	if calls := spare.db.Info(ctx, "commandstats").Val(); !strings.Contains(calls, "cmdstat_smismember") {
-		t.Errorf("the import has not asked its source for members:\n%s", calls)
-	}
-	if got := other.db.SCard(ctx, "quord:imported:large").Val(); got != 3001 {
-		t.Errorf("the copy of the set has %d members", got)
-	}
 
 	gate, err := cluster.NewGate(n.Addr, "QUORD.STORE")
 	must(t, err)

@@ -54,8 +54,6 @@ type Clients struct {
 	Costliest            []ClientGroup `json:"costliest"`
 	CostliestConnections []Connection  `json:"costliest_connections"`
 	Missing              []MissingNode `json:"missing_nodes"`
-	// EarlierTool is one of the connections with the name role.EarlierToolName, or nil. The lists above may be too short to show it.
-	EarlierTool *Connection `json:"earlier_tool,omitempty"`
 }
 
 // ClientGroup sums up the connections with the same host, user, name and library.

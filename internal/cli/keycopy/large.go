@@ -268,7 +268,7 @@ func (r *Reader) lookUp(ctx context.Context, k *Key) ([]any, error) {
 		commands[i] = []any{command, k.Name, k.element(i)[0]}
 	}
 	replies, err := r.Ask(ctx, commands)
-	if err == nil && k.Type == Set && isReadOnly(problem(replies)) { // a promoted standby keeps earlier releases from a set of copied keys
+	if err == nil && k.Type == Set && isReadOnly(problem(replies)) { // a standby or a promoted node of 0.7.0 refuses that for a set of copied keys
 		command = "SMISMEMBER"
 		for i := range commands {
 			commands[i][0] = command

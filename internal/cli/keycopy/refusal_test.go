@@ -109,3 +109,23 @@ func TestCopiedNamesWithoutPERSIST(t *testing.T) {
 		}
 	}
 }
+
+// An import can compare a set of copied keys at a promoted node of 0.7.0, which refuses SISMEMBER for it.
+func TestMembersAreFoundWithoutSISMEMBER(t *testing.T) {
+	c := Copied{Name: "set", Read: func(_ context.Context, commands [][]any) (replies []any, _ error) {
+		for _, command := range commands {
+			switch {
+			case command[0] == "SISMEMBER":
+				replies = append(replies, ReplyError("READONLY this cluster is no longer a standby"))
+			case command[2] == "0:a":
+				replies = append(replies, []any{int64(1)})
+			default:
+				replies = append(replies, []any{int64(0)})
+			}
+		}
+		return replies, nil
+	}}
+	if found, err := c.Contains(t.Context(), 0, []string{"a", "b"}); err != nil || fmt.Sprint(found) != "[a]" {
+		t.Errorf("the set has %q: %v", found, err)
+	}
+}

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorddb/quord/internal/base/role"
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/deployment"
 	"github.com/quorddb/quord/internal/cli/keycopy"
@@ -57,7 +56,7 @@ func New(ctx context.Context, from *Source, to *Target, p *Progress) (*Migration
 }
 
 // copiedPrefix begins the name of each set of copied keys.
-const copiedPrefix = role.CopiedPrefix
+const copiedPrefix = "quord:imported:"
 
 // toTarget returns a migration that knows only the name of its source.
 func toTarget(ctx context.Context, source string, to *Target, p *Progress) (*Migration, error) {

@@ -56,7 +56,8 @@ func Follow(ctx context.Context, login client.Login, p *archive.Plan, o Options,
 	}
 	h := newHost(ctx, c, o.Progress)
 	o.terms = &promotion.Terms{Source: sourceOf(p), End: p.Time, Users: o.Users, Keyspaces: o.Keyspaces, NoIndexes: o.Only.NoIndexes, DryRun: o.DryRun}
-	if err := promotion.Become(h, inspector{h, o.DryRun}, o.terms, d); err != nil {
+	countKeys := func() (int64, error) { return backup.CountKeys(ctx, c) }
+	if err := promotion.Become(h, countKeys, o.terms, d); err != nil {
 		return r, err
 	}
 	r.Followed = true

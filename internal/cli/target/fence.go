@@ -23,7 +23,7 @@ type fence struct {
 	doubt   error
 }
 
-// markOf returns the mark of a role. Redis does not know the command, nor does a node of an earlier release.
+// markOf returns the mark of a role. Redis does not know the command.
 func markOf(r role.Role) []client.Greeting {
 	return []client.Greeting{{Command: fmt.Sprint("QUORD.FOLLOW ", int64(r)), FailsBy: client.ReadOnly}}
 }

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/quorddb/quord/internal/base/admin"
-	"github.com/quorddb/quord/internal/base/role"
 )
 
 // leastGroups is the number of groups that a node reports at least. A group that is small on each node may be large in all.
@@ -32,7 +31,6 @@ func (n groupNames) group() admin.ClientGroup {
 func ownClients(all []admin.Connection, closed []admin.ClientGroup, rows int) answer {
 	rows = min(rows, MaxCount)
 	groups := make([]admin.ClientGroup, len(all))
-	var earlierTool *admin.Connection
 	for i := range all {
 		c := &all[i]
 		groups[i] = namesOf(c).group()
@@ -41,14 +39,10 @@ func ownClients(all []admin.Connection, closed []admin.ClientGroup, rows int) an
 		if c.Blocked {
 			groups[i].Blocked = 1
 		}
-		if c.Name == role.EarlierToolName {
-			found := *c // busiest reorders the list
-			earlierTool = &found
-		}
 	}
 	groups = largestGroups(append(groups, closed...), len(groups)+len(closed))
 	return answer{
-		Total: len(all), EarlierTool: earlierTool,
+		Total: len(all),
 		Groups: firstAndCostliest(groups, max(rows, leastGroups), groupLoad), Connections: firstAndCostliest(busiest(all, len(all)), rows, connectionLoad),
 	}
 }
@@ -111,9 +105,6 @@ func (r *Reports) Clients(ctx context.Context, v Viewer, count int) (admin.Clien
 		for _, c := range a.Connections {
 			c.Node = a.node
 			out.Connections = append(out.Connections, c)
-		}
-		if a.EarlierTool != nil {
-			out.EarlierTool, a.EarlierTool.Node = a.EarlierTool, a.node
 		}
 	}
 	groups := largestGroups(out.Groups, len(out.Groups))

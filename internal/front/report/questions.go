@@ -73,7 +73,6 @@ type answer struct {
 	Culprits    []Slow              `json:"culprits,omitempty"`
 	Groups      []admin.ClientGroup `json:"groups,omitempty"`
 	Connections []admin.Connection  `json:"connections,omitempty"`
-	EarlierTool *admin.Connection   `json:"earlier_tool,omitempty"`
 	Changes     []Change            `json:"changes,omitempty"`
 
 	node string

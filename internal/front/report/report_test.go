@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
-	"github.com/quorddb/quord/internal/base/role"
 	"github.com/quorddb/quord/internal/redis/command"
 )
 
@@ -214,24 +213,6 @@ func TestClientsAreGroupedAcrossNodes(t *testing.T) {
 	}
 	if c := all.Connections; c[0].Node != "b" || c[0].Commands != 9 || c[1].Node != "a" || len(c[1].Name) > 2*maxName {
 		t.Errorf("the busiest connections are %.500v", c)
-	}
-}
-
-// `quord standby follow` must find a stalled tool, however many clients are busier.
-func TestClientsNameAnEarlierToolBeyondTheirRows(t *testing.T) {
-	var n network
-	crowd := []admin.Connection{{Addr: "10.0.0.9:1", Name: role.EarlierToolName}}
-	for i := range 2 * MaxCount {
-		crowd = append(crowd, admin.Connection{Addr: "10.0.0.1:1", Name: fmt.Sprint("worker ", i), Commands: 1})
-	}
-	a := n.add(t, "a", nil, crowd[1:])
-	if all, err := a.Clients(t.Context(), viewer(t, "+@all"), 1); err != nil || all.EarlierTool != nil {
-		t.Errorf("without a tool: %+v, %v", all.EarlierTool, err)
-	}
-	n.add(t, "b", nil, crowd)
-	all, err := a.Clients(t.Context(), viewer(t, "+@all"), 1)
-	if c := all.EarlierTool; err != nil || c == nil || c.Addr != "10.0.0.9:1" || c.Node != "b" {
-		t.Errorf("with a tool at another node: %+v, %v", c, err)
 	}
 }
 

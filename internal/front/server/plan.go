@@ -143,10 +143,6 @@ func (c *session) decide(b *batch, k *call, cmd resp.Command) {
 	case c.clusterAware && k.entry.handle == nil && c.replyMoved(b, spec, cmd.Args):
 		k.rejected = true
 		return
-	case c.isOfEarlierTool(k.entry.name, cmd.Args) && !c.admitEarlierTool(b.role):
-		k.rejected = true
-		b.inline = resp.AppendError(b.inline, refusalOfEarlierTool(b.role))
-		return
 	case k.entry.handle == nil:
 		c.srv.cfg.Families.Note(&c.families, uint8(c.database.Load()), spec, cmd.Args)
 		if c.caching != nil {

@@ -151,8 +151,6 @@ func (r *rights) rejects(b *batch, k *call, args [][]byte) bool {
 		problem = "EXECABORT Transaction discarded because of: " + problem
 	case "replconf": // redis-cli goes on after this error, and as in Redis the right to SYNC is enough for it
 		replConf(r.c, args, nil)
-	case "quord.attempt":
-		problem = r.c.refuseFollower(args, problem)
 	}
 	k.rejected = true
 	b.inline = resp.AppendError(b.inline, problem)

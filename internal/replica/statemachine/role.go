@@ -1,6 +1,8 @@
 package statemachine
 
 import (
+	"regexp"
+
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/role"
 	"github.com/quorddb/quord/internal/redis/command"
@@ -37,12 +39,20 @@ func (v *writeView) RaiseRole(to role.Role) {
 	v.attempt, v.m.role = latestAttempt{}, to
 }
 
+// errUnmarked is the reply of a promoted tablet to an import or a restore without a mark. Only the programs of format 4 and earlier have
+// sent those, but logs may still hold them.
+const errUnmarked = "READONLY this cluster is no longer a standby, and refuses the imports and restores of earlier releases: " +
+	"use the `quord` of the cluster's release"
+
+// jobOfCopy matches the jobs of `quord import` and `quord restore`.
+var jobOfCopy = regexp.MustCompile(`(?s)^(restore|import .* into -?\d+)$`)
+
 // RefuseJob implements command.RoleKeeper.
 func (v *writeView) RefuseJob(job []byte) string {
-	if v.marked {
-		return v.m.role.Refusal(string(job))
+	if !v.marked && v.m.role.IsPromoted() && jobOfCopy.Match(job) && !role.IsOfRestore(string(job)) {
+		return errUnmarked
 	}
-	return v.m.role.RefusalWithoutMark(string(job))
+	return v.m.role.Refusal(string(job))
 }
 
 // RefusesWrites implements command.RoleKeeper.
@@ -69,7 +79,7 @@ func (v *writeView) fenced(c *request.Command) string {
 	case c.Attempt == 0 && v.m.role.IsStandby() && command.StandbyRefuses(c):
 		return command.ErrReadOnly
 	case c.Attempt == 0 && v.m.role.IsPromoted() && c.Spec != nil && c.Spec.Name == "quord.store":
-		return role.ErrEarlierTool
+		return errUnmarked
 	}
 	return ""
 }

@@ -74,7 +74,7 @@ func TestAnImportEndsWithItsRole(t *testing.T) {
 		}
 	}
 	begin := func(job string) request.Command { return words("_attempt", job, "5") }
-	const server, file, refused = "import cache:6379/main/3 into 5", "import host:/dumps/a\nb:1234 into -1", "-" + role.ErrEarlierTool
+	const server, file, refused = "import cache:6379/main/3 into 5", "import host:/dumps/a\nb:1234 into -1", "-" + errUnmarked
 	promoted, store := role.Role(2).Mark(), line("quord.store k 0 damaged")
 	send(0, begin(server), "+OK")
 	send(0, store, "-ERR")

@@ -186,9 +186,6 @@ func (f *Follower) yield() error {
 		switch r := records.Standby; {
 		case err != nil || !r.IsRole() || r.Period != f.terms.Role.Period():
 			return err
-		case s == loading && r.Latest() > max(f.moment.At.UnixMilli(), f.record.stored.Latest()): // a follower of format 5 has gone on
-			f.enter(overtaken)
-			return errOvertaken
 		case f.terms.Takeover != nil || !isTakeover(records.Promotion):
 			return nil
 		}

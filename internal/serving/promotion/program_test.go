@@ -73,7 +73,7 @@ func (w *world) follow(at *sim.Machine, d Discard) *program {
 		}
 		t := new(Terms)
 		c := h.plan(t)
-		if err := Become(h, h, t, d); err != nil {
+		if err := Become(h, h.CountKeys, t, d); err != nil {
 			return Result{}, err
 		}
 		h.became = true
@@ -180,8 +180,6 @@ func (host) Show(string)                       {}
 func (host) Describe(t time.Time) string       { return fmt.Sprint(t.Unix()) }
 func (host) MayPass(err error) bool            { return target.MayPass(err) }
 func (host) Forbids(err error) bool            { return target.IsForbidden(err) || errors.Is(err, errOvertaken) }
-func (host) RequireNoEarlierTool(bool) error   { return nil }
-func (host) RequireNoCopiedKeys() error        { return nil }
 
 func (h host) Sleep(d time.Duration) error {
 	over := h.after(d)

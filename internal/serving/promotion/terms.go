@@ -24,17 +24,8 @@ type Terms struct {
 	discard  Discard // would give up Earlier
 }
 
-// Inspector looks for reasons why a cluster must not become a standby.
-type Inspector interface {
-	CountKeys() (int64, error)
-	// RequireNoEarlierTool returns an error while an import or a restore is connected that no promotion could stop. With warn, it names the
-	// nodes that do not answer. RequireNoCopiedKeys returns an error if such a program has left its traces.
-	RequireNoEarlierTool(warn bool) error
-	RequireNoCopiedKeys() error
-}
-
 // Become gives a cluster the role of a standby, and completes the terms. d is a result of Discard.Use.
-func Become(h Host, in Inspector, t *Terms, d Discard) error {
+func Become(h Host, countKeys func() (int64, error), t *Terms, d Discard) error {
 	if !t.DryRun {
 		if err := yieldToTakeover(h); err != nil {
 			return err
@@ -51,33 +42,27 @@ func Become(h Host, in Inspector, t *Terms, d Discard) error {
 	if t.Role = r; r == s.role {
 		t.Earlier, t.discard = s.record, s.dueDiscard()
 	}
-	check := func(present role.Role, warn bool) (err error) {
-		if t.Earlier == nil {
-			err = in.RequireNoEarlierTool(warn)
+	check := func(present role.Role) error {
+		if !mustBeEmpty {
+			return nil
 		}
-		if err == nil && mustBeEmpty {
-			err = requireEmpty(in, s.dueDiscard())
-		}
+		err := requireEmpty(countKeys, s.dueDiscard())
 		if err != nil && present.IsStandby() {
 			return fmt.Errorf("%w\nthe cluster refuses writes until `quord standby promote --force`", err)
 		}
 		return err
 	}
-	err = check(s.role, true)
-	if err == nil && s.role == 0 { // later, the cluster refuses the earlier tools at their first use of the set
-		err = in.RequireNoCopiedKeys()
-	}
-	if err != nil || t.DryRun {
+	if err := check(s.role); err != nil || t.DryRun {
 		return err
 	}
 	if err := raise(h, r); err != nil {
 		return err
 	}
-	return check(r, false) // a client may have written just before
+	return check(r) // a client may have written just before
 }
 
-func requireEmpty(in Inspector, flag Discard) error {
-	keys, err := in.CountKeys()
+func requireEmpty(countKeys func() (int64, error), flag Discard) error {
+	keys, err := countKeys()
 	if err != nil || keys == 0 {
 		return err
 	}
