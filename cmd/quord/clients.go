@@ -43,7 +43,7 @@ func (a *app) clients() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return incomplete(all.Missing, "CLIENT LIST")
+		return incomplete(all.Missing)
 	}
 	return cmd
 }

@@ -8,16 +8,11 @@ import (
 	"github.com/quorddb/quord/internal/base/admin"
 )
 
-// incomplete returns an error with a line for each node whose part a report lacks, or nil if there is none. instead is the command
-// that tells the same about one node.
-func incomplete(missing []admin.MissingNode, instead string) error {
+// incomplete returns an error with a line for each node whose part a report lacks, or nil if there is none.
+func incomplete(missing []admin.MissingNode) error {
 	var lines []string
 	for _, n := range missing {
-		line := "incomplete: " + missingText(n)
-		if n.Why == admin.Older {
-			line += ": ask it with " + instead
-		}
-		lines = append(lines, line)
+		lines = append(lines, "incomplete: "+missingText(n))
 	}
 	if len(lines) == 0 {
 		return nil

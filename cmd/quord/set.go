@@ -142,11 +142,6 @@ func (a *app) set() *cobra.Command {
 		}
 		c := t.dial(0)
 		defer c.Close()
-		if name == "format" {
-			if err := checkUpgraded(cmd.Context(), c); err != nil {
-				return err
-			}
-		}
 		if err := a.confirmSetting(cmd.Context(), c, name, value, dryRun); err != nil {
 			return err
 		}

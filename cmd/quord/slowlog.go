@@ -54,7 +54,7 @@ func (a *app) slowlog() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return incomplete(log.Missing, "SLOWLOG GET")
+		return incomplete(log.Missing)
 	}
 	return cmd
 }

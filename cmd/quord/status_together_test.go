@@ -15,7 +15,7 @@ func TestTogetherIsOfferedAfterShrinking(t *testing.T) {
 		"few transactions": func(s *admin.Status) { s.Transactions.CommandsPerSecond = 1 },
 		"keys move":        func(s *admin.Status) { s.Move = &admin.Move{} },
 		"together already": func(s *admin.Status) { s.LargestSlot = &admin.KeptSlot{Keyspaces: []admin.KeyspaceName{{DB: 0}}} },
-		"an old node":      func(s *admin.Status) { s.Settings = nil },
+		"no cluster yet":   func(s *admin.Status) { s.Settings = nil },
 	} {
 		s := admin.Status{Settings: &admin.Settings{Replicas: "3"}}
 		s.Nodes.Up, s.Tablets.Total, s.Transactions.CommandsPerSecond = 3, 16, 100

@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -12,25 +11,12 @@ import (
 	"strings"
 
 	"github.com/quorddb/quord/internal/base/admin"
-	"github.com/quorddb/quord/internal/cli/client"
 )
 
 // checkFormat returns an error unless value may be the number of a format. The cluster may know newer ones than this binary.
 func checkFormat(value string) error {
 	if n, err := strconv.Atoi(value); err != nil || n < 1 {
 		return errors.New("want the number of a format, such as 2: `quord status` names the next one")
-	}
-	return nil
-}
-
-// checkUpgraded returns an error if the node has the version of format 1, which has no setting for the format.
-func checkUpgraded(ctx context.Context, c *client.Client) error {
-	var r admin.Ring
-	if err := c.Ask(ctx, &r, "QUORD.RING"); err != nil {
-		return err
-	}
-	if len(r.Nodes) > 0 && r.Upgrade.Format == 0 {
-		return errors.New("this node knows only format 1: restart all nodes with the new version first, one at a time")
 	}
 	return nil
 }

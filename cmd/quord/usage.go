@@ -136,6 +136,6 @@ func (a *app) reportMissingTablets(u admin.Usage) error {
 	if len(u.MissingTablets) > shown {
 		numbers = append(numbers, "...")
 	}
-	return errors.Join(incomplete(u.Missing, ""), fmt.Errorf("incomplete: keys of %s are missing (%s): %s",
+	return errors.Join(incomplete(u.Missing), fmt.Errorf("incomplete: keys of %s are missing (%s): %s",
 		plural(len(u.MissingTablets), "tablet"), strings.Join(numbers, ", "), u.MissingTablets[0].Why))
 }

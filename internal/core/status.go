@@ -51,7 +51,7 @@ func (c *Core) RingInfo() admin.Ring {
 		}
 		p := c.statusOf(m.ID)
 		n.Leads, n.Holds = int(p.Leads), int(p.Holds)
-		n.Version, n.Format = upgrade.Version(m, &p), int(m.Format)
+		n.Version, n.Format = p.Version, int(m.Format)
 		out.Nodes = append(out.Nodes, n)
 	}
 	return out

@@ -135,7 +135,7 @@ type Status struct {
 	CommandMemory int `json:"command_memory_bytes,omitempty"`
 	// HistoryBytes is the size of the changes that the tablets keep, without its other replicas.
 	HistoryBytes int64 `json:"history_bytes,omitempty"`
-	// PlainClients is nil if the node that answers is too old for TLS.
+	// PlainClients and Settings are nil while the node is in no cluster.
 	PlainClients *PlainClients `json:"plain_clients,omitempty"`
 	// EmptyNodes is nil if every node holds data, and while the cluster is not healthy.
 	EmptyNodes *EmptyNodes `json:"empty_nodes,omitempty"`
@@ -143,9 +143,8 @@ type Status struct {
 	Families *FamilyStatus `json:"families,omitempty"`
 	// Move is nil unless keys are moving to other slots.
 	Move *Move `json:"move,omitempty"`
-	// Settings is nil if the node that answers is too old for it.
 	Settings *Settings `json:"settings,omitempty"`
-	// Scrub is nil if the node that answers is too old for it.
+	// Scrub is nil until a node has reported on its scrub.
 	Scrub *Scrub `json:"scrub,omitempty"`
 	// Search is nil if the cluster has no index.
 	Search *Search `json:"search,omitempty"`

@@ -15,7 +15,7 @@ import (
 // The registry spreads by gossip: each status message contains the sender's revision, and a node with an older one asks
 // for the registry. Many nodes announce a new revision at almost the same time, and the registry grows with the
 // cluster. So a node asks only one of them at a time, and encodes and decodes each revision only once. The answer holds
-// only the changes, unless either node is of format 1 or lacks the older revision.
+// only the changes, unless either node lacks the older revision.
 
 // askAgain is how long a node waits for an answer before it asks another node.
 const askAgain = 100 * time.Millisecond

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/upgrade"
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
@@ -153,6 +154,9 @@ func (m *Membership) CheckPeer(id ident.NodeID, cluster ident.ClusterID, p Proce
 	}
 	if m.hasRemoved(id) && m.AsksForToken() {
 		return &Refusal{fmt.Sprintf("node %s was removed from cluster %s for good", id, m.Cluster()), removedDetail}
+	}
+	if m.isTooOld(id, p) {
+		return upgrade.TooOld(id)
 	}
 	m.mergeReports()
 	connected, live := m.Node(id)

@@ -3,6 +3,7 @@ package membership
 import (
 	"errors"
 
+	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/cluster/upgrade"
 )
@@ -42,4 +43,14 @@ func (m *Membership) tryStep(c registry.Command, done *bool) {
 		}
 		*done, m.changes.at = true, m.now
 	})
+}
+
+// isTooOld reports whether a process has a release before the previous one. The greetings of 0.5.0 to 0.7.0 are alike, so the registry has to
+// tell. Its entry counts only for the process that has written it, because the node may have been upgraded since.
+func (m *Membership) isTooOld(id ident.NodeID, p Process) bool {
+	if m.Registry() == nil {
+		return false
+	}
+	member, ok := m.Registry().Member(id)
+	return ok && member.Boot == p.Boot && member.Format+1 < m.joiner().Format
 }

@@ -28,7 +28,7 @@
 //	          the node that the dialler expects at this address (16; zero: any node; zero from the acceptor)
 //	          length of the address (1)  address
 //	          length of the proof (1)  proof that the node may connect (not interpreted here)
-//	          features (1; bit 0: the node can receive pieces; absent up to format 4)
+//	          features (1; bit 0: the node can receive pieces; a node without that bit or byte is refused as too old)
 //	          (further fields, which this version skips)
 //
 // The acceptor closes the connection without an answer if the dialler has not proved that it may connect (ErrStranger),
@@ -59,8 +59,7 @@
 //
 // Frames need no checksum, because TLS authenticates every byte. A length over Settings.MaxFrame or an unknown kind ends
 // the connection before memory is allocated. Keepalive frames overtake waiting data: they wait only for the piece that is
-// being written, 256 KiB or one frame. Short frames overtake those of the other lanes between two pieces, or between two
-// frames if the other node cannot receive pieces.
+// being written, 256 KiB or one frame. Short frames overtake those of the other lanes between two pieces.
 //
 // # Concurrency
 //

@@ -33,8 +33,8 @@ type greeting struct {
 	// instance is random for each Transport. It distinguishes a process from its predecessor.
 	instance uint64
 	hello    Hello
-	// features holds the abilities of the node, as bits. It is 0 from format 4 and before.
-	features byte
+	// tooOld is set if the node cannot receive frames in pieces. It then has a release before 0.5.0.
+	tooOld bool
 }
 
 // takesPieces is the feature of a node that can receive frames in pieces.
@@ -52,7 +52,10 @@ func (g *greeting) encode() []byte {
 	b = append(b, g.hello.Expected[:]...)
 	b = append(append(b, byte(len(g.hello.Address))), g.hello.Address...)
 	b = append(append(b, byte(len(g.hello.Proof))), g.hello.Proof...)
-	return append(b, g.features)
+	if g.tooOld {
+		return append(b, 0)
+	}
+	return append(b, takesPieces)
 }
 
 // readGreeting reads a greeting. It ignores further fields at its end, which later versions may add.
@@ -77,9 +80,7 @@ func readGreeting(r io.Reader) (g greeting, err error) {
 	fields.Fill(h.Expected[:])
 	h.Address = printable(fields.Bytes(uint64(fields.Byte())))
 	h.Proof = string(fields.Bytes(uint64(fields.Byte())))
-	if !fields.Failed() && !fields.Done() {
-		g.features = fields.Byte()
-	}
+	g.tooOld = fields.Done() || fields.Byte()&takesPieces == 0
 	if fields.Failed() {
 		return greeting{}, fmt.Errorf("%w: a greeting ends in the middle", ErrHandshake)
 	}

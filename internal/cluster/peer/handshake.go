@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/upgrade"
 )
 
 // duplicateError is returned by a handshake if the nodes keep another connection.
@@ -102,14 +103,15 @@ func (t *Transport) greet(nc net.Conn, p Peer, want ident.NodeID) (c *conn, refu
 	if errors.Is(refusal, ErrStranger) {
 		return nil, nil, &RefusedError{ID: p.ID, Reason: refusal.Error(), Cause: refusal}
 	}
+	if theirs.tooOld && refusal == nil {
+		refusal = upgrade.TooOld(p.ID)
+	}
 	if !p.Dialled {
 		if err := t.sendGreeting(nc, p, want); err != nil {
 			return nil, nil, err
 		}
 	}
-	c = newConn(t, nc, p, theirs.instance)
-	c.takesPieces = theirs.features&takesPieces != 0
-	return c, refusal, nil
+	return newConn(t, nc, p, theirs.instance), refusal, nil
 }
 
 // noAnswer is the probable reason why a node closes a connection without an answer.
@@ -122,7 +124,7 @@ func (t *Transport) sendGreeting(nc net.Conn, to Peer, want ident.NodeID) error 
 		return fmt.Errorf("address %q has %d bytes and the proof %d, at most %d are allowed",
 			hello.Address, len(hello.Address), len(hello.Proof), addressMax)
 	}
-	g := greeting{instance: t.instance, hello: hello, features: takesPieces}
+	g := greeting{instance: t.instance, hello: hello}
 	return writeMessage(nc, g.encode())
 }
 

@@ -135,6 +135,33 @@ func certificateECDSA(t testing.TB) tls.Certificate {
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}
 }
 
+// A node of format 4 or earlier would end the connection at each long frame. Both logs tell the operator what to do instead.
+func TestATooOldGreetingIsRefused(t *testing.T) {
+	keys := testKeys(2)
+	a := open(t, keys[0], listen(t))
+	nc, err := dialTLS(t, a.addr, keys[1], func(*tls.Config) {})
+	if err != nil {
+		t.Fatal(err)
+	}
+	old := (&greeting{}).encode()
+	old = old[:len(old)-1] // it has no features
+	binary.BigEndian.PutUint16(old, uint16(len(old)-2))
+	err = writeMessage(nc, old)
+	_, errGreeting := readGreeting(nc)
+	_, errClaim := readClaim(nc)
+	if err := errors.Join(err, errGreeting, errClaim, writeMessage(nc, (&verdict{code: accepted, ticket: 1}).encode())); err != nil {
+		t.Fatal(err)
+	}
+	const advice = "stop all nodes, and upgrade them together"
+	if v, err := readVerdict(nc); err != nil || v.code != refused || !strings.Contains(v.reason, advice) {
+		t.Errorf("the verdict is %+v, %v", v, err)
+	}
+	if e := a.next(t, "refused"); !strings.Contains(e.err.Error(), advice) {
+		t.Errorf("the node reports %v", e.err)
+	}
+	a.quiet(t)
+}
+
 // The same client with a valid certificate is accepted, so the tests above fail for the expected reason. An invalid
 // frame ends its connection with ErrFrame as the cause.
 func TestHandshakeByHand(t *testing.T) {

@@ -88,13 +88,13 @@ func (l *lane) take() bool {
 	return l.taken != nil
 }
 
-// cut returns the next bytes to write: a piece with its header, or a whole frame if that is short or whole is true. A header overwrites
+// cut returns the next bytes to write: a piece with its header, or a whole frame if that is short. A header overwrites
 // bytes that are already written.
-func (l *lane) cut(which links.Lane, whole bool) []byte {
+func (l *lane) cut(which links.Lane) []byte {
 	from := l.next
 	if from == l.end {
 		l.end += frameHeader + int(binary.BigEndian.Uint32(l.taken[from:]))
-		if whole || l.end-from <= links.Piece {
+		if l.end-from <= links.Piece {
 			l.next = l.end
 			return l.taken[from:l.end]
 		}
@@ -127,7 +127,7 @@ func (w *flusher) flushPieces() (wrote bool, err error) {
 		}
 		w.limitUnsent()
 		from := l.next
-		if err := w.write(l.cut(which, !c.takesPieces)); err != nil {
+		if err := w.write(l.cut(which)); err != nil {
 			return false, err
 		}
 		if which == links.Long {

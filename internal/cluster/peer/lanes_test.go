@@ -21,13 +21,12 @@ func bareConn(nc *written, maxFrame int) *conn {
 	return &conn{t: &Transport{start: time.Now(), cfg: Config{Settings: settings}}, nc: nc, stats: &stats{}}
 }
 
-// Frames arrive whole and in the order of their lane, however they interleave. A node of format 4 gets no pieces.
+// Frames arrive whole and in the order of their lane, however they interleave.
 func TestLanesKeepTheirOrder(t *testing.T) {
 	sizes := rapid.SampledFrom([]int{0, 1, links.Piece - 5, links.Piece - 4, links.Piece - 3, 2*maxPiece - frameHeader, 200_000})
 	rapid.Check(t, func(t *rapid.T) {
 		nc := &written{}
 		c := bareConn(nc, 1<<20)
-		c.takesPieces = rapid.Bool().Draw(t, "pieces")
 		w := flusher{c: c}
 		step := func() bool {
 			c.out.take(nil)
@@ -56,7 +55,7 @@ func TestLanesKeepTheirOrder(t *testing.T) {
 			if errors.Is(err, io.EOF) {
 				break
 			}
-			if err != nil || k != kindData && !c.takesPieces {
+			if err != nil {
 				t.Fatalf("a frame of kind %d: %v", k, err)
 			}
 			if payload != nil {

@@ -26,7 +26,7 @@ func Describe(r *registry.Registry, statusOf func(ident.NodeID) wire.NodeStatus)
 	newest := u.NewestFormat // of any member
 	for _, m := range r.Members() {
 		s := statusOf(m.ID)
-		u.Nodes = append(u.Nodes, admin.NodeVersion{ID: m.ID.String(), Addr: m.Addresses.RESP, Version: Version(&m, &s), Format: int(m.Format)})
+		u.Nodes = append(u.Nodes, admin.NodeVersion{ID: m.ID.String(), Addr: m.Addresses.RESP, Version: s.Version, Format: int(m.Format)})
 		newest = max(newest, int(m.Format))
 		switch {
 		case !r.Settings().Has(format.TabletFormats): // no tablet has an older one
@@ -81,12 +81,9 @@ func rounded(d time.Duration) string {
 	return d.Truncate(time.Second).String()
 }
 
-// Version returns the version of a member with the given status, or "" if it is not known.
-func Version(m *registry.Member, s *wire.NodeStatus) string {
-	if s.Version == "" && format.Number(m.Format) == format.Oldest {
-		return format.VersionOfOne
-	}
-	return s.Version
+// TooOld returns the refusal of a node whose release is older than the previous one. The logs of both nodes show it.
+func TooOld(id ident.NodeID) error {
+	return fmt.Errorf("the release of node %s is too old for a rolling upgrade: stop all nodes, and upgrade them together", id.Short())
 }
 
 // CheckRaise returns an error that names the cause if the format of the cluster cannot be set to n.

@@ -24,20 +24,20 @@
 //	                    tablets whose time is off, the largest such offset in milliseconds (signed varint), flags (1 byte;
 //	                    bit 0: closing, bit 1: disk low, bit 2: disk full, bit 3: the wall clock is synchronised, bit 4:
 //	                    leads the system group, bit 5: the system group lacks voters, bit 6: the directory is in memory,
-//	                    bit 7: the disk hangs; format 1 ignores the last two), number of corrupt replicas, number
+//	                    bit 7: the disk hangs), number of corrupt replicas, number
 //	                    of tablets being split, number of members that the node is not connected to, and their identifiers
 //	                    (16 bytes each), microseconds of the slowest script of the last hour, its name with its length,
 //	                    number of goroutines that apply entries, idle processors in percent of one, the largest collection (database, kind, elements, bytes, key with its length), some of the tablets
-//	                    it leads (package survey) with their length; unless the node knows only format 1: its version with its
+//	                    it leads (package survey) with their length, its version with its
 //	                    length, the format of the cluster, the number of tablets it leads that have this format,
 //	                    its Transactions (the fields in their order; a list begins with its length),
 //	                    the address of its Sentinel and the one that Sentinels name, each with its length, its Role (1 byte),
 //	                    the epoch of its master, PlainClients, PlainSeen, the numbers of its own hints and of copies,
-//	                    those of kept and lost rejected hints; unless the node knows only format 2: Transactions.Independent, its Growth (likewise),
-//	                    and its report of package limits with its length; unless the node knows only format 3: the size of its history,
-//	                    and its summary of package census with its length; unless the node knows only format 4: the number of its links,
+//	                    those of kept and lost rejected hints, Transactions.Independent, its Growth (likewise),
+//	                    and its report of package limits with its length, the size of its history,
+//	                    and its summary of package census with its length, the number of its links,
 //	                    and for each the other node (16 bytes), the round trip in microseconds and the rate in kB a second,
-//	                    then DiskBound; unless the node knows only format 5: Transactions.Unordered, its Scrub, Size, Free, Stored and Data of its Disk, Sync in microseconds,
+//	                    then DiskBound, Transactions.Unordered, its Scrub, Size, Free, Stored and Data of its Disk, Sync in microseconds,
 //	                    Declines (1 byte), the number of LeaveAwaits, and these nodes (16 bytes each);
 //	                    unless the node knows only format 7: Growth.Pipelined, Transactions.Parallel
 //	HintCopy            ticket, then hints (package hints)
@@ -47,7 +47,7 @@
 //	PreviewReply        ticket, then the reply; empty for a refusal
 //	RootRequest         ticket, number of leaves, the bytes to sign, then a key of the ledger
 //	RootSignature       ticket, public key of the node, then its signature; both are empty for a refusal
-//	RegistryRequest     empty, or the revision that the sender has (8 bytes, big endian), which format 1 ignores
+//	RegistryRequest     empty, or the revision that the sender has (8 bytes, big endian)
 //	RegistryChanges     the changes of the registry since that revision (package registry)
 //	Suspicion           a node (16 bytes) that does not answer the sender's pings
 //	Registry            a registry (package registry)

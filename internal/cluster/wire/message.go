@@ -191,8 +191,6 @@ type NodeStatus struct {
 	// Tablets lists those of the tablets it leads that are being split, the largest and the busiest ones (package survey).
 	Tablets []byte
 
-	// Nodes of format 1 send none of the following fields.
-
 	// Version is the version of the node's binary. Format is the format of the cluster as the node knows it, and Raised counts
 	// the tablets that it leads and that have this format.
 	Version        string
@@ -206,26 +204,19 @@ type NodeStatus struct {
 	Hints                   Hints
 	Rejected                Rejected
 
-	// Nodes of format 2 do not send these fields.
 	Growth Growth
 	// Limits is the node's report of package limits. It is empty while there are none.
 	Limits []byte
-
-	// Nodes of format 3 do not send these fields.
 
 	// History is the size of the history in the tablets that the node leads.
 	History uint64
 	// Search is the node's summary of package census. It is empty while the node has no shard of an index.
 	Search []byte
 
-	// Nodes of format 4 do not send these fields.
-
 	// Links holds the node's links to close members, the longest first.
 	Links []Link
 	// DiskBound counts the tablets led by the node whose writes mostly wait for reads of its disk.
 	DiskBound uint64
-
-	// Nodes of format 5 do not send these fields.
 
 	Scrub Scrub
 	Disk  Disk
@@ -646,35 +637,22 @@ func decode(kind Kind, body []byte) (any, error) {
 		p.Lanes, p.Idle = r.Uvarint(), r.Uvarint()
 		p.Collection = Collection{Database: r.Uvarint(), Kind: r.Uvarint(), Elements: r.Uvarint(), Bytes: r.Uvarint(), Key: string(r.Blob())}
 		p.Tablets = append([]byte(nil), r.Blob()...) // the status is kept longer than the frame
-		if len(r.Rest()) > 0 {
-			p.Version, p.Format, p.Raised = string(r.Blob()), r.Uvarint(), r.Uvarint()
-			p.Transactions = decodeTransactions(&r)
-			p.Failover = decodeFailover(&r)
-			p.PlainClients, p.PlainSeen = r.Uvarint(), r.Uvarint()
-			p.Hints, p.Rejected = Hints{Own: r.Uvarint(), Copies: r.Uvarint()}, Rejected{Kept: r.Uvarint(), Lost: r.Uvarint()}
+		p.Version, p.Format, p.Raised = string(r.Blob()), r.Uvarint(), r.Uvarint()
+		p.Transactions = decodeTransactions(&r)
+		p.Failover = decodeFailover(&r)
+		p.PlainClients, p.PlainSeen = r.Uvarint(), r.Uvarint()
+		p.Hints, p.Rejected = Hints{Own: r.Uvarint(), Copies: r.Uvarint()}, Rejected{Kept: r.Uvarint(), Lost: r.Uvarint()}
+		p.Transactions.Independent = r.Uvarint()
+		p.Growth, p.Limits = decodeGrowth(&r), append([]byte(nil), r.Blob()...)
+		p.History, p.Search = r.Uvarint(), append([]byte(nil), r.Blob()...)
+		p.Links = decodeLinks(&r)
+		p.DiskBound, p.Transactions.Unordered = r.Uvarint(), r.Uvarint()
+		p.Scrub = Scrub{r.Uvarint(), r.Uvarint()}
+		p.Disk = decodeDisk(&r)
+		for range r.Count(ident.Size) {
+			p.LeaveAwaits = append(p.LeaveAwaits, decodeNode(&r))
 		}
-		if len(r.Rest()) > 0 {
-			p.Transactions.Independent = r.Uvarint()
-			if len(r.Rest()) > 0 {
-				p.Growth, p.Limits = decodeGrowth(&r), append([]byte(nil), r.Blob()...)
-			}
-		}
-		if len(r.Rest()) > 0 {
-			p.History, p.Search = r.Uvarint(), append([]byte(nil), r.Blob()...)
-		}
-		if len(r.Rest()) > 0 {
-			p.Links = decodeLinks(&r)
-			p.DiskBound = r.Uvarint()
-		}
-		if len(r.Rest()) > 0 {
-			p.Transactions.Unordered = r.Uvarint()
-			p.Scrub = Scrub{r.Uvarint(), r.Uvarint()}
-			p.Disk = decodeDisk(&r)
-			for range r.Count(ident.Size) {
-				p.LeaveAwaits = append(p.LeaveAwaits, decodeNode(&r))
-			}
-		}
-		if len(r.Rest()) > 0 {
+		if len(r.Rest()) > 0 { // a node of 0.7.0 sends no more
 			p.Growth.Pipelined, p.Transactions.Parallel = r.Uvarint(), r.Uvarint()
 		}
 		m = p

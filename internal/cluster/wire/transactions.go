@@ -13,9 +13,9 @@ type Transactions struct {
 	// OldestLock is the age of the oldest locks in the tablets that the node leads, in milliseconds.
 	OldestLock uint64
 	Prefixes   []Prefix
-	// Independent counts the Commands that `quord set pipelines independent` would spare. It is encoded with the fields of format 3.
+	// Independent counts the Commands that `quord set pipelines independent` would spare. It is encoded apart from the fields above.
 	Independent uint64
-	// Unordered is the same for `quord set pipelines unordered`. It is encoded with the fields of format 6.
+	// Unordered is the same for `quord set pipelines unordered`.
 	Unordered uint64
 	// Parallel is the same for `quord set pipelines parallel`. It is encoded with the fields of format 8.
 	Parallel uint64

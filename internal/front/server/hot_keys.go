@@ -127,7 +127,7 @@ func (a *activity) add(other *activity) {
 	a.latency.Add(&other.latency)
 }
 
-// append appends the answer to hotKeysQuestion. Before 0.7.0, nodes neither send nor read the fields after the keys.
+// append appends the answer to hotKeysQuestion.
 func (a *activity) append(out []byte) []byte { return a.latency.Append(hot.AppendReport(out, a.keys)) }
 
 func decodeActivity(answer []byte) *activity {

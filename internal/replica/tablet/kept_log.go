@@ -13,8 +13,7 @@ import (
 //
 // Only the leader knows what the voters have. It computes the floor of the log, the index up to which they have it, and package lag
 // brings that to the followers. A replica truncates no entry after the floor that it knows, and begins with the start of its log. So a lost
-// message, a restart or a split make it keep more, not less. A leader of an older version sends no floor: its followers keep their logs up
-// to the bound, once. A wrong floor costs a copy or disk space, never data.
+// message, a restart or a split make it keep more, not less. A wrong floor costs a copy or disk space, never data.
 //
 // The floor is not stored, and a crash undoes truncations. So the log that a replica finds on disk may begin long before the real floor.
 // At the bound, the replica therefore drops only the oldest entries. Once all entries from before its start are dropped, it gives up the log.

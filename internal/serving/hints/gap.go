@@ -146,8 +146,7 @@ func (h *Hints) askToMerge(g *gap) {
 	}
 	if h.node.Now >= h.damage.reportAt {
 		h.damage.reportAt = h.node.Now + reportEvery
-		h.cfg.Log.Warn("hints after damaged ones wait until these nodes have merged theirs, or are removed; "+
-			"upgrade those that run a release without format 3, because they never answer", "nodes", awaited)
+		h.cfg.Log.Warn("hints after damaged ones wait until these nodes have merged theirs, or are removed", "nodes", awaited)
 	}
 }
 

@@ -218,7 +218,7 @@ func (k *Keeper) wanted(e *evictor, over int64) float64 {
 	return e.share*float64(over+freed) - float64(freed+e.flying)
 }
 
-// divide finds this node's share. A node without a profile has that of its size: it may be of an older version.
+// divide finds this node's share. A node without a profile has that of its size.
 func (k *Keeper) divide(e *evictor, over int64) {
 	_, reported, own := k.sizesOf(e)
 	all, ranks := max(e.mass(reported), e.mass(own), 1), e.pool.Ranks()
