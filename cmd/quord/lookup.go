@@ -47,7 +47,6 @@ func (a *app) lookup() *cobra.Command {
 		}
 		if t.asJSON {
 			l.Replicas, l.Targets, l.Path = notNull(l.Replicas), notNull(l.Targets), notNull(l.Path)
-			l.Model = admin.StrongModel // a node of format 1 does not report it
 			return printJSON(a.out, l)
 		}
 		leader, reader := "none at the moment", "no node at the moment"

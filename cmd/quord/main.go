@@ -236,11 +236,8 @@ func verbs(root *cobra.Command) string {
 	return strings.Join(names, " ")
 }
 
-// verbsByGroup lists the verbs with one line for each group of the help. Programs get them in one line.
+// verbsByGroup lists the verbs with one line for each group of the help.
 func verbsByGroup(root *cobra.Command) string {
-	if !isTerminal(root.ErrOrStderr()) {
-		return verbs(root)
-	}
 	text := "these"
 	for _, group := range slices.Concat(root.Groups(), []*cobra.Group{{Title: "Others:"}}) {
 		text += fmt.Sprintf("\n  %-31s", group.Title)

@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"io"
-	"regexp"
 	"testing"
 )
 
@@ -34,16 +33,5 @@ func TestKeysAreQuotedOnATerminal(t *testing.T) {
 	}
 	if shown.String() != `"a\nb"`+"\n" || piped.String() != "a\nb\n" {
 		t.Errorf("a terminal gets %q, and a pipe %q", shown.String(), piped.String())
-	}
-}
-
-// A person gets the verbs in the groups of the help. usage.txtar has the single line for programs.
-func TestVerbsAreGroupedOnATerminal(t *testing.T) {
-	var shown bytes.Buffer
-	if code := (&app{out: io.Discard, err: &terminal{w: &shown}}).run([]string{"frobnicate"}); code != exitUsage {
-		t.Errorf("the exit code is %d", code)
-	}
-	if !regexp.MustCompile(`(?m)Run nodes: +dev redis-server serve$`).Match(shown.Bytes()) {
-		t.Errorf("the terminal shows:\n%s", &shown)
 	}
 }

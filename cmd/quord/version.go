@@ -25,8 +25,6 @@ type build struct {
 	Go      string `json:"go"`
 	// Format is the newest format of stored and sent data that this version knows.
 	Format int `json:"format"`
-	// Formats repeats Format as "data" and "ring", for scripts from the time when these had numbers of their own.
-	Formats map[string]int `json:"formats"`
 }
 
 func thisBuild() build {
@@ -40,7 +38,6 @@ var pseudoVersion = regexp.MustCompile(`\d{14}-([0-9a-f]{12})$`)
 // buildOf describes the binary that has this build information, which may be nil.
 func buildOf(info *debug.BuildInfo) build {
 	b := build{Version: release, Commit: commit, Go: runtime.Version(), Format: int(registry.Format)}
-	b.Formats = map[string]int{"data": b.Format, "ring": b.Format}
 	if info != nil {
 		if b.Version == "" && info.Main.Version != "(devel)" {
 			b.Version = info.Main.Version

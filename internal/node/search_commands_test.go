@@ -77,14 +77,9 @@ func searchDefinitions(t *testing.T, s searchCluster) {
 			FT.DROPINDEX i => OK`)
 		a.story(`
 			FT._LIST => []
-			FT.INFO i => Unknown index name...not found`)
+			FT.INFO i => Unknown index name: Index not found`)
 		a, b = b, a
 	}
-	a.story(`
-		CONFIG SET ft-info-error short => OK
-		FT.INFO i => Unknown index name
-		CONFIG SET ft-info-error long => OK
-		FT.INFO i => Unknown index name: Index not found`)
 }
 
 // The pipeline of redis-py is a transaction. Its searches follow the commit, so an order in which a client could tell is refused.

@@ -1,6 +1,6 @@
 // Package admin defines the JSON in which a node describes itself: the answers of QUORD.RING, QUORD.LOOKUP and
-// QUORD.STATUS, and the output of the command line with --json. Other programs rely on these fields, so fields are only
-// ever added. The package is pure. Its only behaviour is to describe some of them for people.
+// QUORD.STATUS, and the output of the command line with --json. Other programs rely on these fields, so the removal of one
+// needs an upgrade step. The package is pure. Its only behaviour is to describe some of them for people.
 package admin
 
 import "strconv"
@@ -91,12 +91,7 @@ type Lookup struct {
 	Path     []Hop      `json:"path"`
 	// Reader is the node whose replica would answer a read through the node that was asked; nil if none would.
 	Reader *NodeAddr `json:"reader"`
-	// Model is always StrongModel.
-	Model string `json:"model"`
 }
-
-// StrongModel says that the replicas agree on every write by Raft. The Level of a Lookup tells how recent reads are.
-const StrongModel = "strong"
 
 // Status is the health of the cluster. Why lists the problems.
 type Status struct {
@@ -142,7 +137,7 @@ type Status struct {
 	// Families is nil if the cluster has learned none, and none is proposed.
 	Families *FamilyStatus `json:"families,omitempty"`
 	// Move is nil unless keys are moving to other slots.
-	Move *Move `json:"move,omitempty"`
+	Move     *Move     `json:"move,omitempty"`
 	Settings *Settings `json:"settings,omitempty"`
 	// Scrub is nil until a node has reported on its scrub.
 	Scrub *Scrub `json:"scrub,omitempty"`

@@ -219,7 +219,7 @@ func (m *Membership) Joined() error {
 	case phaseAdmitted:
 		return errors.New("waiting to be admitted to the cluster")
 	case phaseRing:
-		return errors.New("waiting for the ring to absorb this node")
+		return errors.New("waiting for the other members to learn of this node")
 	case phaseRemoved:
 		return errors.New("this node has left the cluster")
 	default:

@@ -7,7 +7,7 @@
 // components, which keep them in plain structs. The node passes one Source per component, which reads that struct at
 // each scrape. Metric names start with quord_ and end with their unit (_seconds, _bytes, _total for counters). A metric
 // with another prefix is omitted and logged; all others are served. The metrics of the Go runtime and the process are
-// go_* and process_*, and also quord_go_* and quord_process_*.
+// go_* and process_*.
 //
 // These endpoints are read-only: only GET and HEAD are allowed. The probes have no password, because orchestrators have
 // none; /metrics may have one. The port serves HTTP and HTTPS. An empty --http-addr disables the server.

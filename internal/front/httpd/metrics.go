@@ -138,10 +138,7 @@ func metricsHandler(cfg Config) http.Handler {
 	for _, s := range append([]Source{cfg.Build.metrics}, cfg.Sources...) {
 		registry.MustRegister(collector{s}) // cannot fail: without descriptions there are no conflicts
 	}
-	// Stock dashboards expect the plain names. Those with the prefix are part of earlier releases.
-	for _, r := range []prometheus.Registerer{registry, prometheus.WrapRegistererWithPrefix(prefix, registry)} {
-		r.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	}
+	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return buffered(promhttp.HandlerFor(registry, promhttp.HandlerOpts{
 		ErrorLog:            errorLog{cfg.Log},
 		ErrorHandling:       promhttp.ContinueOnError,

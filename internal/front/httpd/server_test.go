@@ -98,7 +98,7 @@ func TestMetrics(t *testing.T) {
 		`quord_command_duration_seconds_bucket{command="get",le="+Inf"} 9`,
 		`quord_command_duration_seconds_sum{command="get"} 7.5`,
 		`quord_build_info{commit="abc",go="go`,
-		"quord_go_goroutines ", "quord_process_resident_memory_bytes ", "\ngo_goroutines ", "\nprocess_cpu_seconds_total ",
+		"\ngo_goroutines ", "\nprocess_cpu_seconds_total ",
 	} {
 		if !strings.Contains(body, want) {
 			t.Errorf("metrics lack %q", want)

@@ -42,7 +42,7 @@ func ownClients(all []admin.Connection, closed []admin.ClientGroup, rows int) an
 	}
 	groups = largestGroups(append(groups, closed...), len(groups)+len(closed))
 	return answer{
-		Total: len(all),
+		Total:  len(all),
 		Groups: firstAndCostliest(groups, max(rows, leastGroups), groupLoad), Connections: firstAndCostliest(busiest(all, len(all)), rows, connectionLoad),
 	}
 }

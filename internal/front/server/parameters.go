@@ -42,8 +42,6 @@ type parameters struct {
 	ownEvents bool
 	// ownClients keeps the clients of other nodes out of CLIENT LIST.
 	ownClients bool
-	// shortInfoError gives FT.INFO of an unknown index the error of format 4.
-	shortInfoError bool
 
 	backups admin.Backups // for LASTSAVE and INFO
 
@@ -132,13 +130,6 @@ var runtimeParameters = []parameter{
 		p.commandMemory = int(n)
 		return problem
 	}, bytesOf},
-	{"ft-info-error", always("long"), func(p *parameters, v string) string {
-		p.shortInfoError = strings.EqualFold(v, "short")
-		if !p.shortInfoError && !strings.EqualFold(v, "long") {
-			return "argument(s) must be one of the following: long, short"
-		}
-		return ""
-	}, strings.ToLower},
 	{command.VersionParameter, always(""), func(_ *parameters, v string) string { // see Server.RedisVersion
 		if v != "" && !versionForm.MatchString(v) {
 			return "argument must be a version from 7.0.0 to 99.99.99, or empty for the default"

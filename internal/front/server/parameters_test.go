@@ -70,6 +70,15 @@ func TestRequirePass(t *testing.T) {
 	other.dial().want("(error) "+errWrongPass, "AUTH", "") // never open by mistake
 }
 
+// The registry may hold a parameter that only an earlier release has had. The others still take effect.
+func TestAFormerParameterIsIgnored(t *testing.T) {
+	s := newTestServer(t, Config{}, newFakeNode(t, 1))
+	s.Configure(map[string]string{"ft-info-error": "short", "slowlog-max-len": "7"})
+	if p := s.params.Load(); p.slowlogLen != 7 || p.values["ft-info-error"] != "" {
+		t.Errorf("the parameters are %v", p.values)
+	}
+}
+
 // An idle timeout also applies to the connections that are idle when it is set.
 func TestTimeoutAppliesAtOnce(t *testing.T) {
 	s := newTestServer(t, Config{}, newFakeNode(t, 1))
@@ -242,16 +251,4 @@ func TestLongSettingsAreRefusedUnread(t *testing.T) {
 	}
 	c.want(`"OK"`, "CONFIG", "SET", "masterauth", strings.Repeat("x", 5000))
 	c.wantPrefix("(error) ERR leader-zones cannot be", "QUORD.SETTING", "leader-zones", strings.Repeat("a,", 40000)+"a")
-}
-
-// A new binary alone must not change an error that programs compare.
-func TestFTINFOKeepsItsErrorUntilTheRaise(t *testing.T) {
-	node := newFakeNode(t, 1)
-	node.format = 4
-	s := newTestServer(t, Config{}, node)
-	before := s.hasShortInfoError()
-	node.raised.Store(true)
-	if after := s.hasShortInfoError(); !before || after {
-		t.Errorf("the error is short in format 4: %t, and after the raise: %t", before, after)
-	}
 }

@@ -2,7 +2,6 @@ package server
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"strconv"
 
@@ -41,9 +40,6 @@ func search(c *session, args [][]byte, out []byte) []byte {
 		GiveWay: giveWay,
 	}
 	if err := s.Run(&c.host); err != nil {
-		if errors.Is(err, ft.ErrNoInfo) && c.srv.hasShortInfoError() {
-			err = ft.ErrNoInfoShort
-		}
 		return appendSearchError(c, args, err, out)
 	}
 	if err := s.Allow(s.Call.Index()); err != nil { // the search may have waited for a long time
@@ -59,13 +55,6 @@ func search(c *session, args [][]byte, out []byte) []byte {
 		return resp.AppendError(out, err.Error())
 	}
 	return out
-}
-
-// longInfoErrorSince is the format from which FT.INFO has its longer error. No replica compares that reply, so it needs no rule.
-const longInfoErrorSince = 5
-
-func (s *Server) hasShortInfoError() bool {
-	return s.backend.Format() < longInfoErrorSince || s.params.Load().shortInfoError
 }
 
 // smallQuery is the size of a parsed query up to which a search needs no admission. It leaves room for a vector of 30 kB.

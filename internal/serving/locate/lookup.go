@@ -145,7 +145,7 @@ func (c *Locator) Ended(res *ring.Result) {
 		Key: string(tr.key), Slot: int(tr.slot), Tablet: int(t), Slots: [2]int{int(slots.First), int(slots.Last())}, ID: hex.EncodeToString(id[:]), Level: tr.read.String(),
 		Mode: tr.mode.String(), Hops: res.Hops, Replicas: []admin.NodeAddr{}, Targets: []admin.NodeAddr{}, Path: []admin.Hop{},
 	}
-	out.Epoch, out.Model = epoch, admin.StrongModel
+	out.Epoch = epoch
 	if reader := c.reader(t, tr.read, leader); !reader.IsZero() {
 		at := nodeAddr(c.node.Members, reader)
 		out.Reader = &at

@@ -126,10 +126,7 @@ spec:
               - probe
               - expendable
               - --wait={{ .Values.stopWaitSeconds }}s
-              {{- /* An older image lacks this flag, and its hook would fail at once. */}}
-              {{- if has (.Values.image.tag | default "" | toString) (list "" .Chart.AppVersion) }}
               - --until-gone={{ include "quord.domain" . }}.
-              {{- end }}
               {{- if $stays }}
               - --while-resolves={{ include "quord.name" . }}-staying.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}.
               {{- end }}

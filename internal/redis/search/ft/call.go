@@ -86,11 +86,8 @@ func (r refusal) Error() string { return string(r) }
 
 func refuse(format string, args ...any) error { return refusal(fmt.Sprintf(format, args...)) }
 
-// ErrNoInfo is the error of FT.INFO for a missing index. ErrNoInfoShort is that of format 4, which some programs compare as a whole.
-const (
-	ErrNoInfoShort refusal = "Unknown index name"
-	ErrNoInfo              = ErrNoInfoShort + ": Index not found"
-)
+// ErrNoInfo is the error of FT.INFO for a missing index.
+const ErrNoInfo refusal = "Unknown index name: Index not found"
 
 // UnknownIndex returns the error for a missing index. Client libraries look for the words of one version of Redis or of Valkey, so the
 // text has those of several: "Unknown index name" and "not found" for FT.INFO, and otherwise "No such index" and "no such index".
