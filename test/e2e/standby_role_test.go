@@ -434,7 +434,7 @@ func TestEachCopyWorksAfterAPromotion(t *testing.T) {
 }
 
 // A promotion with the archive keeps the names of the copied users. So a user that the source deletes later is gone when the cluster
-// follows again.
+// follows again, however long that takes.
 func TestAPromotionKeepsTheNamesOfTheCopies(t *testing.T) {
 	t.Parallel()
 	ctx := within(t, 3*time.Minute, "both periods")
@@ -449,6 +449,11 @@ func TestAPromotionKeepsTheNamesOfTheCopies(t *testing.T) {
 		t.Fatalf("the promotion ends with %d, %v:\n%s%s", code, err, log, out)
 	}
 	awaitReply(ctx, t, spare.db, "former", "ACL", "USERS")
+	last := redis.NewClient(&redis.Options{Addr: spare.Addr, DB: 15})
+	defer last.Close()
+	if sets := last.Keys(ctx, "quord:imported:*").Val(); len(sets) != 1 || last.TTL(ctx, sets[0]).Val() != -1 {
+		t.Errorf("the names are in %q, want one set without an expiry", sets)
+	}
 
 	source.do(ctx, t, "ACL DELUSER former")
 	f = spare.startFollower(ctx, t, source, "--users", "--discard-writes")

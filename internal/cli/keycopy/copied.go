@@ -23,7 +23,7 @@ type Copied struct {
 	// Spare, if not nil, is a second set at another server, for a target that may evict any key. A name counts if either set has it.
 	Spare *Copied
 	// NoKeys leaves the keys out of the set, for a target in which all keys belong to the source. Their names would take as much room as
-	// short values do.
+	// short values do. The set is small then, and gets no expiry: a promoted standby may follow its source again after years.
 	NoKeys bool
 
 	expires atomic.Bool // the target has refused PERSIST
@@ -128,7 +128,13 @@ func isForbidden(err error) bool {
 	return strings.Contains(err.Error(), "NOPERM ") || strings.HasPrefix(err.Error(), "ERR unknown command")
 }
 
-func (c *Copied) expire() []any { return []any{"PEXPIRE", c.Name, keepCopied} }
+// expire returns the command that sets the expiry. With NoKeys it only renews one that the set has already.
+func (c *Copied) expire() []any {
+	if c.NoKeys {
+		return []any{"PEXPIRE", c.Name, keepCopied, "XX"}
+	}
+	return []any{"PEXPIRE", c.Name, keepCopied}
+}
 
 // Clear removes all names. It is for a small set without a Spare, and writes nothing if that is empty.
 func (c *Copied) Clear(ctx context.Context) error {
