@@ -288,7 +288,7 @@ aging: ## queues, sliding windows and expiring sessions: CPU time, memory and di
 	go -C test run ./peers aging --duration $(AGING_TIME)
 
 .PHONY: upgrade
-upgrade: packages ## earlier releases, built from the history: mixed clusters, rollback, upgrade and migration
+upgrade: packages ## the last release, built from the history: mixed clusters in each format, and rollback; the migration from format 0
 	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak ./upgrade -seed $(SEED)
 	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak -run OnUpgradedCluster ./e2e
 	go -C test run ./chaos --seed $(SEED) --duration 30s --upgrade --faults relocate+kill,relocate+divide,relocate+backup

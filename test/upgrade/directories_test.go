@@ -96,6 +96,29 @@ func TestDirectoriesOfReleasesServeAllData(t *testing.T) {
 	})
 }
 
+// An operator who upgrades all nodes together may raise the format while they still apply their old entries, resolve locks, merge hints
+// and move keys. No data is lost or changed by that.
+func TestDirectoriesOfReleasesAreRaisedAtOnce(t *testing.T) {
+	t.Parallel()
+	eachRelease(t, func(t *testing.T, r release) {
+		t.Parallel()
+		c := prepare(t, cluster.Config{})
+		unpack(t, c, r.archive())
+		for _, n := range c.Nodes {
+			must(t, n.Start())
+		}
+		first := connect(t, c.Nodes[0], 0)
+		eventually(t, "the raise", func() error { return first.Do(t.Context(), "quord.setting", "format", newest).Err() })
+		_, err := c.WaitStatus(step(t, "the raise of all tablets"), c.Nodes[0], func(s admin.Status) bool {
+			return s.Upgrade.Format == newest && s.Upgrade.TabletsBehind == 0 && s.Nodes.Up == len(c.Nodes) && s.Tablets.Unavailable == 0
+		})
+		must(t, err)
+		awaitExpiry(t, c.Nodes[0])
+		awaitMergesAndMoves(t, c)
+		wantLines(t, "after the raise", r.everything(t, c, c.Nodes[0]), listed(t, r.listing()))
+	})
+}
+
 func splitFirstTablet(t *testing.T, c *cluster.Cluster) {
 	t.Helper()
 	eventually(t, "the split", func() error { return c.Do(t.Context(), c.Nodes[0], "split", "0") })

@@ -4,9 +4,9 @@
 // of format 0 must be refused and stay as it is. They also restore the backups of formats 2 to 7, and archives of changes.
 // A standby and a promoted cluster of formats 5 to 7 must keep their roles, and a directory of `quord redis-server` its own data.
 //
-// The tests with the build tag soak need the history of the repository, from which they build the releases. They upgrade
-// a cluster node by node under load, go back, and raise the format; they migrate a cluster of format 0; and they run
-// the followers of each release at a promoted standby. Package e2e runs the main job on an upgraded cluster, with the same tag.
+// The tests with the build tag soak need the history of the repository, from which they build the last release and that of format 0.
+// They upgrade a cluster of each format node by node under load, go back, and raise the format; and they migrate a cluster of
+// format 0. Package e2e runs the main job on an upgraded cluster, with the same tag.
 //
 // The recorded data never changes with the product. To record it again, with the code of its release:
 //

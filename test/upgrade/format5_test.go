@@ -8,6 +8,9 @@ import (
 	"github.com/quorddb/quord/test/cluster"
 )
 
+// recordedZone is that of all nodes of the recorded cluster.
+const recordedZone = "home"
+
 // gainsOfFormat5 is like gainsOfFormat2, for the zones of leaders and the values of tags.
 func gainsOfFormat5(t *testing.T, c *cluster.Cluster, n *cluster.Node) []string {
 	t.Helper()

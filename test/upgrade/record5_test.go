@@ -10,9 +10,6 @@ import (
 	"github.com/quorddb/quord/test/cluster"
 )
 
-// recordedZone is that of all nodes of the recorded cluster.
-const recordedZone = "home"
-
 // addGainsOfFormat5 stores the zones of the leaders, and strings that the store's files mark as plain.
 func addGainsOfFormat5(t *testing.T, c *cluster.Cluster) {
 	quord(t, c, c.Nodes[0], "set", "leader-zones", recordedZone)

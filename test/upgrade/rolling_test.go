@@ -18,10 +18,10 @@ import (
 
 var seed = flag.Uint64("seed", 1, "the seed of the generated commands")
 
-// rollout is a cluster whose nodes change between a release and today's binary.
+// rollout is a cluster whose nodes change between the last release and today's binary.
 type rollout struct {
 	*testing.T
-	from           release
+	from           release // has introduced the format with which the cluster begins
 	c              *cluster.Cluster
 	release, today string
 	upgraded       map[string]bool // by the address for clients
@@ -34,22 +34,40 @@ type rollout struct {
 	indexes   []string          // each has the hashes that begin with its name
 }
 
-// An operator upgrades a cluster of a release node by node, goes back, upgrades again and raises the format, all under load.
-// No acknowledged write is lost, and no replica differs from the others.
+// An operator upgrades a cluster of the last release node by node, goes back, upgrades again and raises the format, all under load.
+// No acknowledged write is lost, and no replica differs from the others. The cluster may have any format, because it may never have been raised.
 func TestRollingUpgradeRollbackAndRaise(t *testing.T) { eachRelease(t, rollOut) }
 
+// startLastRelease starts a cluster of the last release that has the format of from. For an earlier format it takes the recorded directories.
+func startLastRelease(t *testing.T, from release) *cluster.Cluster {
+	if from.commit == cluster.LastRelease {
+		c := prepare(t, cluster.Config{Tablets: 16, Release: cluster.LastRelease})
+		must(t, c.StartAll(step(t, "starting the release")))
+		return c
+	}
+	c := prepare(t, cluster.Config{Release: cluster.LastRelease, Flags: []string{"--zone", recordedZone}})
+	unpack(t, c, from.archive())
+	resume(t, c)
+	awaitMergesAndMoves(t, c)
+	quord(t, c, c.Nodes[0], "set", "time", "now", "--yes")
+	for _, key := range twinKeys { // the load counts from 0
+		must(t, connect(t, c.Nodes[0], 0).Del(t.Context(), key).Err())
+	}
+	return c
+}
+
 func rollOut(t *testing.T, from release) {
-	r := &rollout{T: t, from: from, c: prepare(t, cluster.Config{Tablets: 16, Release: from.commit}), upgraded: map[string]bool{}, cursors: map[string]string{}}
+	c := startLastRelease(t, from)
+	r := &rollout{T: t, from: from, c: c, upgraded: map[string]bool{}, cursors: map[string]string{}}
 	var err error
-	r.release, err = cluster.Release(from.commit)
+	r.release, err = cluster.Release(cluster.LastRelease)
 	must(t, err)
 	r.today, err = cluster.Binary()
 	must(t, err)
-	c := r.c
-	must(t, c.StartAll(step(t, "starting the release")))
+	r.awaitHealth(c.Nodes[0])
 	if from.format >= 3 {
-		from.run(t, "set", "history", "1h", "--addr", c.Nodes[0].Addr)
-		from.run(t, "set", "together", "manual", "--addr", c.Nodes[0].Addr) // the twins have to stay in several tablets
+		release7.run(t, "set", "history", "1h", "--addr", c.Nodes[0].Addr)
+		release7.run(t, "set", "together", "manual", "--addr", c.Nodes[0].Addr) // the twins have to stay in several tablets
 	}
 	r.load = startLoad(t, c, from)
 
@@ -210,7 +228,7 @@ func (r *rollout) operateInFormat2(n *cluster.Node, prefix string) {
 	quord(r.T, r.c, n, "ledger", "add", "signed-"+prefix)
 	backups := r.TempDir()
 	quord(r.T, r.c, n, "backup", backups)
-	r.from.run(r.T, "verify-backup", backups)
+	release7.run(r.T, "verify-backup", backups)
 	r.wantUsers()
 }
 
@@ -308,7 +326,7 @@ func (r *rollout) wantNoRaise(via *cluster.Node) {
 	must(r.T, err)
 	s, err := r.c.Status(ctx, via)
 	must(r.T, err)
-	if code != 1 || s.Upgrade.Format != r.from.format || s.Upgrade.NewestFormat != r.from.format || s.Upgrade.NextStep == "" {
+	if code != 1 || s.Upgrade.Format != r.from.format || s.Upgrade.NewestFormat != release7.format || s.Upgrade.NextStep == "" {
 		r.Fatalf("in a mixed cluster, `quord set format` has exit code %d: %s%s\nstatus: %+v", code, stdout, stderr, s.Upgrade)
 	}
 	r.Logf("%s", stderr)
