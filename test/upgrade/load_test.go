@@ -119,13 +119,10 @@ func postponeExpiries(t *testing.T, n *cluster.Node, tag string) {
 	t.Helper()
 	const script = `
 	local week = 7 * 24 * 3600
-	for database = 0, 15 do
-		redis.call('select', database)
-		for _, key in ipairs(KEYS) do
-			redis.call('expire', key, week, 'gt')
-			for _, field in ipairs(redis.call('type', key).ok == 'hash' and redis.call('hkeys', key) or {}) do
-				redis.call('hexpire', key, week, 'gt', 'fields', 1, field)
-			end
+	for _, key in ipairs(KEYS) do
+		redis.call('expire', key, week, 'gt')
+		for _, field in ipairs(redis.call('type', key).ok == 'hash' and redis.call('hkeys', key) or {}) do
+			redis.call('hexpire', key, week, 'gt', 'fields', 1, field)
 		end
 	end
 	return 1`
@@ -133,6 +130,8 @@ func postponeExpiries(t *testing.T, n *cluster.Node, tag string) {
 	for i := range generatedKeys {
 		keys = append(keys, string(gen.Key(tag, i)))
 	}
-	c := connect(t, n, 0)
-	eventually(t, "postponing the expiries", func() error { return c.Eval(t.Context(), script, keys).Err() })
+	for database := range 16 { // one of the recorded databases lies in a slot of its own
+		c := connect(t, n, database)
+		eventually(t, "postponing the expiries", func() error { return c.Eval(t.Context(), script, keys).Err() })
+	}
 }
