@@ -111,7 +111,8 @@ func TestTheProbesCountASlowReplica(t *testing.T) {
 const slowSync = 400 * time.Millisecond
 
 // settlesOnALeader writes through a node for some time, in which tablet 0 may lack a leader for at most 10 s at once. It returns the longest
-// such pause, and the number of new leaders. Then the leader must stay, and every write must succeed. Raft promises no number of terms.
+// such pause, and the number of new leaders. Then every write must succeed, and the leader must stay, but for one handover to the first
+// target, which slow disks can put off for long. Raft promises no number of terms.
 func (w *world) settlesOnALeader(n *sim.Machine, within time.Duration) (pause time.Duration, leaders int) {
 	w.t.Helper()
 	term, ledAt := n.Core().Replica(0).Term(), w.Now()
@@ -137,8 +138,8 @@ func (w *world) settlesOnALeader(n *sim.Machine, within time.Duration) (pause ti
 	settled := leaders
 	calls := write(10 * time.Second)
 	w.answered(6*time.Second, calls...)
-	if leaders != settled || slices.ContainsFunc(calls, func(c *sim.Call) bool { return !c.OK() }) {
-		w.t.Fatalf("after %s, the leader has changed or a write has failed\n%s", within, w.Recent(40))
+	if leaders > settled+1 || slices.ContainsFunc(calls, func(c *sim.Call) bool { return !c.OK() }) {
+		w.t.Fatalf("after %s, the leader still changes or a write has failed\n%s", within, w.Recent(40))
 	}
 	return pause, leaders
 }
