@@ -52,5 +52,7 @@ func (m *Membership) isTooOld(id ident.NodeID, p Process) bool {
 		return false
 	}
 	member, ok := m.Registry().Member(id)
-	return ok && member.Boot == p.Boot && member.Format+1 < m.joiner().Format
+	own := m.joiner().Format
+	previous := own - 1 // each release has a format of its own
+	return ok && member.Boot == p.Boot && member.Format < previous
 }
