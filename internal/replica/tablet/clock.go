@@ -73,6 +73,9 @@ const maxUnrecorded, refreshAgain = 24 * time.Hour, time.Hour
 // RefreshRecorded proposes an entry with the current time if the last one is a day old. After a start, the days without a write would
 // otherwise count as downtime (tabletime.DowntimeLimit). It returns when a quiescent leader needs the next call.
 func (g *Group) RefreshRecorded(now time.Duration) (again time.Duration) {
+	if g.Recorded() == 0 { // the tablet has never had a write
+		return now + maxUnrecorded
+	}
 	if left := maxUnrecorded.Milliseconds() - max(g.clock.Now(now)-g.Recorded(), 0); left > 0 {
 		return now + time.Duration(left)*time.Millisecond
 	}
