@@ -563,6 +563,7 @@ func TestTheRegistryLearnsOfAMove(t *testing.T) {
 	w := newRing(t, 15, 1)
 	n, k := w.nodes[0], jobKeys(50)
 	w.storeOwnNames(n, k)
+	w.run(time.Second) // until the keys are unlocked
 	l, _ := n.Core().Membership().Registry().Plan(&jobsTogether)
 	n.Do(func(c *core.Core) { c.Replica(oldTablet(k[0])).SetLayout(n.Now().Mono, l) })
 	w.client(n, "SET", key(oldTablet(k[0])), "1")

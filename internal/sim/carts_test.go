@@ -12,7 +12,7 @@ import (
 func TestCartsSurvivePartitions(t *testing.T) {
 	hints := 0
 	mixes := []string{"split,isolate,asymmetric,flap,divide", "split,isolate,kill,power,divide", "split,loss,duplicate,reorder,blackout"}
-	for i, faults := range short.First(1, mixes) {
+	for i, faults := range short.First(2, mixes) {
 		t.Run(faults, func(t *testing.T) {
 			res := newRun(t, Options{
 				Config: Config{Seed: *firstSeed + uint64(i), Tablets: 4, Quiet: true}, Nodes: 5, Clients: 2, Shoppers: 12,

@@ -126,7 +126,7 @@ func TestLookupsAreCounted(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := ReadContext{State: store, Time: 2000, Recorded: 2000, Sizes: &state.Sizes, Lookups: count}
+	r := ReadContext{State: store, Time: 2000, Recorded: 2000, AfterExpiry: true, Sizes: &state.Sizes, Lookups: count}
 	data.Read(&r, []request.Command{words("GET", "a"), words("MGET", "a", "b", "none"), words("GET", "late")}, nil)
 	if found, missed := count.Load(); found != 3 || missed != 2 {
 		t.Errorf("%d keys found and %d missed, want 3 and 2", found, missed)

@@ -76,7 +76,7 @@ var differences = map[string]string{
 	"acl|log":           "Concerns one node.",
 	"acl|load":          "Answers an error. `quord users load` reads a users.acl.",
 	"acl|save":          "Does nothing, because the cluster stores each change of a user.",
-	"client|kill":       "Closes connections of this node, or of any node by their ids or their user.",
+	"client|kill":       "Closes connections of this node, or of any node by their ids, their user, or an address that CLIENT LIST shows.",
 	"client|no-evict":   "Has no effect: connections are not evicted.",
 	"client|no-touch":   "Has no effect: the client's commands still count as accesses.",
 	"script|kill":       "Ends only the scripts that read, on this node. So does FUNCTION KILL.",
