@@ -101,7 +101,7 @@ func (l *lineReader) next() (item, error) {
 		if err != nil {
 			return item{}, err
 		}
-		b = bytes.TrimSpace(b)
+		b = bytes.TrimSpace(bytes.TrimPrefix(b, []byte("\ufeff"))) // `cat` leaves the byte order marks of further files
 		if l.number <= l.skip || len(b) == 0 {
 			continue
 		}
