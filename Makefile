@@ -199,6 +199,7 @@ race: $(RACE_BUILDS) ## unit tests of the packages with goroutines, under the ra
 # `make release-check` runs them whole with it.
 SHORT_LIVE := TestPipelinesAnswerAsOneRedis|TestNoClientNoticesASplit|TestSearchWaitsForTheRebuild
 LONG_LIVE := $(SHORT_LIVE)|TestClientsThatReadAreServed|TestSessionsStayWithinTheirMemory|TestTheBoundOfKeysHasASetting
+LONG_LIVE := $(LONG_LIVE)|TestLargeDocumentsAreIndexedOrCounted|TestALargeDocumentMakesRoomForTheOthers
 WITH_LONG_LIVE := ./internal/front/server ./internal/node
 
 # Elections and leases in real time need the processor: -p 1 runs one package at a time. It would also compile on one core, so go build
@@ -422,7 +423,7 @@ footprint: ## a real node: disk space returns, memory stays within its bound, ex
 	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak -run Footprint -skip OfAnAgedDirectory ./e2e
 
 .PHONY: overload
-overload: packages ## as many writers as --max-clients: none fails, rate and memory hold (smaller: ARGS='-writers 2000')
+overload: packages ## as many writers as --max-clients: none fails, rate and memory hold; bulk loads at the coordinator (smaller: ARGS='-writers 2000 -bulk-keys 500000')
 	@tools/debian-packages.sh strace=strace
 	cd test && $(GOTEST) -count 1 -v -timeout $(SOAK_TIMEOUT) -tags soak ./overload $(ARGS)
 

@@ -27,7 +27,7 @@ func answers(o options, measured map[string]*results) (table string, complete bo
 		machine(), o.keys, o.size, o.connections, o.rounds, o.duration, max(o.kills, 1), o.splits)
 	out.WriteString("| three nodes | measured | compared |\n|---|--:|---|\n")
 	rates("1 tablet: ", "replicas", quordThree, valkeyThree, "Valkey with two synced replicas and WAIT 1", replicaLoads...)
-	rates("64 tablets: ", "replicas", quordMany, quordThree, "one tablet", highestRate)
+	rates("64 tablets, `pipelines parallel`: ", "replicas", quordMany, quordThree, "one tablet", highestRate)
 	rates("16 tablets: ", "tablets", quordSixteen, quordWhole, "one tablet", tabletLoads...)
 
 	kill, split := of("failover", quordThree, leaderKilled).gap, splitGap{}

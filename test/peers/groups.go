@@ -109,7 +109,7 @@ var replicaLoads = []load{{"SET", 1}, {"SET", 16}}
 func replicaSystems(o options) []system {
 	return []system{
 		&quord{resp: resp{name: quordThree, loads: replicaLoads}, nodes: 3},
-		&quord{resp: resp{name: quordMany, loads: []load{highestRate}}, nodes: 3, flags: []string{"--tablets", "64"}},
+		&quord{resp: resp{name: quordMany, loads: []load{highestRate}}, nodes: 3, flags: []string{"--tablets", "64"}, pipelines: "parallel"},
 		valkeyWithReplicas(o.work),
 	}
 }

@@ -55,7 +55,7 @@ type system interface {
 const (
 	quordOne   = "Quord, 1 node"
 	quordThree = "Quord, 3 nodes"
-	quordMany  = "Quord, 3 nodes, 64 tablets"
+	quordMany  = "Quord, 3 nodes, 64 tablets, pipelines parallel"
 )
 
 // quord runs one or several `quord serve`, with default settings except for flags.

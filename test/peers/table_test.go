@@ -113,7 +113,7 @@ func TestAnswers(t *testing.T) {
 			}
 		}
 	}
-	for _, want := range []string{"| 1 tablet: SET | 100/s | 0.33 of Valkey", "| 64 tablets: SET P16 | 200/s | 2.00 of one", "leader: writes pause | 1000 ms |"} {
+	for _, want := range []string{"| 1 tablet: SET | 100/s | 0.33 of Valkey", "| 64 tablets, `pipelines parallel`: SET P16 | 200/s | 2.00 of one", "leader: writes pause | 1000 ms |"} {
 		if table, complete := answers(o, measured); !complete || !strings.Contains(table, want) {
 			t.Errorf("no %q in the table (complete: %v)\n%s", want, complete, table)
 		}
