@@ -84,7 +84,7 @@ func follow(ctx context.Context, t *testing.T, from *Redis, to string) (run *exe
 	if err != nil {
 		t.Fatal(err)
 	}
-	run = exec.CommandContext(ctx, binary, "import", "--addr", to, "--from", "redis://"+from.conn.RemoteAddr().String(), "--follow")
+	run = exec.CommandContext(ctx, binary, "import", "--addr", to, "--from", "redis://"+from.conn.RemoteAddr().String(), "--follow", "--replace")
 	errs, err := run.StderrPipe()
 	if err != nil {
 		t.Fatal(err)
