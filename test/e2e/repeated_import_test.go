@@ -37,6 +37,10 @@ func TestARepeatedImportNeedsReplace(t *testing.T) {
 
 	to.do(ctx, t, "ACL SETUSER blind on >secret ~* +@all -scan")
 	expect(ctx, t, to.Node, 1, "needs --replace", "import", jsonl, "--db", "5", "--user", "blind", "--password", "secret")
+	to.do(ctx, t, "ACL SETUSER unlisting on >secret ~* +@all -smembers") // it still removes its own mark
+	unlisting := []string{"import", jsonl, "--db", "6", "--user", "unlisting", "--password", "secret"}
+	expect(ctx, t, to.Node, 0, "imported 1 key", unlisting...)
+	expect(ctx, t, to.Node, 1, "has keys in database 6", unlisting...)
 	to.do(ctx, t, "ACL SETUSER adder on >secret ~* +@all -srem") // it could not remove the mark of a first copy
 	adder := []string{"import", jsonl, "--db", "5", "--user", "adder", "--password", "secret"}
 	expect(ctx, t, to.Node, 0, "imported 1 key", adder...)

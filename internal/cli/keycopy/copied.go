@@ -136,16 +136,20 @@ func (c *Copied) expire() []any {
 	return []any{"PEXPIRE", c.Name, keepCopied}
 }
 
-// Clear removes all names. It is for a small set without a Spare, and writes nothing if that is empty.
-func (c *Copied) Clear(ctx context.Context) error {
+// Clear removes all names from a small set. If the user may not list them, it removes the given ones.
+func (c *Copied) Clear(ctx context.Context, database int, known []string) error {
 	replies, err := c.Read(ctx, [][]any{{"SMEMBERS", c.Name}})
 	if err != nil {
 		return err
 	}
-	if members, _ := replies[0].([]any); len(members) > 0 {
-		return c.write(ctx, append([]any{"SREM", c.Name}, members...))
+	members, listed := replies[0].([]any)
+	switch {
+	case !listed:
+		return c.Remove(ctx, database, known)
+	case len(members) == 0:
+		return nil
 	}
-	return nil
+	return c.write(ctx, append([]any{"SREM", c.Name}, members...))
 }
 
 // Release lets the set expire, at the end of a copy.

@@ -146,11 +146,7 @@ func (t *Target) endFirstCopy(ctx context.Context) error {
 	if t.claim == nil {
 		return nil
 	}
-	err := t.claim.set.Clear(ctx)
-	if isDenied(err) { // the user may lack only the right to SMEMBERS
-		err = t.claim.set.Remove(ctx, keycopy.Marks, t.claim.mark)
-	}
-	if err != nil && !isDenied(err) {
+	if err := t.claim.set.Clear(ctx, keycopy.Marks, t.claim.mark); err != nil && !isDenied(err) {
 		return err
 	}
 	t.claim = nil
