@@ -134,8 +134,8 @@ func TestNoToolRepeatsUnansweredWritesWithoutAnAttempt(t *testing.T) {
 	must(t, client(t, to).FlushAll(ctx).Err())
 	must(t, client(t, to).Do(ctx, "ACL", "SETUSER", "default", "-quord.attempt").Err())
 	expect(ctx, t, nil, 1, advice, "restore", dest, "--addr", newStall(t, to, "QUORD.STORE").Addr().String())
-	expect(ctx, t, nil, 1, advice, "import", "--from", from.Addr, "--addr", newStall(t, to, "RPUSH").Addr().String())
 	expect(ctx, t, to, 0, "", "restore", "--abandon")
+	expect(ctx, t, nil, 1, advice, "import", "--from", from.Addr, "--addr", newStall(t, to, "RPUSH").Addr().String())
 	must(t, client(t, to).FlushAll(ctx).Err())
 	expect(ctx, t, nil, 1, advice, "restore", dest, "--addr", newStall(t, to, "RECORD").Addr().String())
 
