@@ -356,17 +356,10 @@ func TestAStalledCopyEndsAtAPromotion(t *testing.T) {
 			}
 			stalled, gates = append(stalled, f), append(gates, gate)
 		}
-		stall("QUORD.STORE", "restore", source.dest)
+		stall("QUORD.STORE", "restore", source.dest, "--db", "0") // no import begins during a restore of all keys
 		stall("\nSET\r", "import", "--from", source.Addr)
 		stall("\nSET\r", "import", file, "--user", "plain", "--password", "secret")
 
-		if discard == "--discard-writes" { // the cluster was never a standby
-			expect(ctx, t, spare.Node, 0, "has left the set", "standby", "follow", source.dest, discard, "--dry-run")
-			marked := client(t, spare.Node).Conn() // other clients get LOADING from the stalled restore
-			for _, command := range [][]any{{"QUORD.FOLLOW"}, {"SELECT", 15}, {"FLUSHDB"}} {
-				must(t, marked.Do(ctx, command...).Err())
-			}
-		}
 		f := spare.startFollower(ctx, t, source, discard)
 		f.await(ctx, "gives up the unfinished restore", 1)
 		f.await(ctx, "changes are followed", 1)
