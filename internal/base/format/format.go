@@ -72,9 +72,6 @@ func (n Number) AtLeast(needs Number, what string) error {
 		what, needs, n, Newest)
 }
 
-// VersionOfOne is the only version whose newest format is 1. Its nodes do not report their version.
-const VersionOfOne = "5870921"
-
 // ErrUnknown is wrapped by errors about intact data that only a newer version understands. Such data is not damaged: a
 // replica that meets it stops, and nothing is repaired or skipped.
 var ErrUnknown = errors.New("start a newer version")
