@@ -11,6 +11,10 @@ var (
 	RisingTimes     = define(eight, "TIME has microseconds in scripts and transactions, and they rise from one that writes a key to the next.")
 	LoadedScripts   = define(eight, "The scripts of EVAL never push out one of SCRIPT LOAD.")
 	CountedMessages = define(eight, "A script that uses the result of PUBLISH to a computed channel gets the number of subscribers.")
+	MatchedScans    = define(eight, "KEYS, SCAN and RANDOMKEY in a script or a transaction read only the values that they need, so long values do not count as their work.")
+	ListsFromTheEnd = define(eight, "LREM with a negative count and LPOS with a negative RANK search a long list from its end.")
+	UserLimits      = define(eight, "`quord users limit` bounds the connections and the work of a user.")
+	MissingKeys     = define(eight, "`quord restore --missing-only` stores a key only if it is absent.")
 )
 
 // The rules of format 7.
