@@ -22,7 +22,9 @@ type absence struct {
 	bytes  int // of unsent
 	// abandoned is set if messages for the member are lost, and no further ones are kept.
 	abandoned bool
-	search    search
+	// mourned is set if the caller has been told that the messages of the member for this node are lost.
+	mourned bool
+	search  search
 }
 
 // exchange is the state of the messages between two nodes that outlasts their connection.
@@ -100,6 +102,9 @@ func (h *Hub) resume(p *peer) {
 	if a == nil {
 		return
 	}
+	if a.met && p.greeted {
+		h.noteReturn(a, p.greeting.met)
+	}
 	if a.abandoned {
 		p.lost, p.lostAt = true, h.now
 	}
@@ -145,6 +150,7 @@ func (h *Hub) tickAbsent() bool {
 		if a.unsent.len() > 0 && h.expired(a.unsent.front()) {
 			h.abandon(a)
 		}
+		h.awaitReturn(a)
 		switch {
 		case !h.members[a.id]:
 			h.endAbsence(a)

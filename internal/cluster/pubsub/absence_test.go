@@ -119,6 +119,42 @@ func TestLossesAreReported(t *testing.T) {
 	}
 }
 
+// The messages for a node that is out of reach die with their publisher's node. The death of that node alone disconnects no subscriber.
+func TestADeathDuringAnOutageIsReported(t *testing.T) {
+	restart := func(w *world) {
+		from := w.nodes[0]
+		from.hub = New(id(0))
+		w.do(from, func() { from.hub.Members([]ident.NodeID{id(0), id(1), id(2)}) })
+		w.connect(0, 2)
+		w.settle()
+	}
+	heal := func(w *world) { w.connect(1, 2); w.settle() }
+	for name, steps := range map[string][]func(*world){
+		"it stays away": {heal}, "it returns first": {restart, heal}, "it returns last": {heal, restart},
+	} {
+		w, n := away(t)
+		w.disconnect(0, 1)
+		for _, step := range steps {
+			w.pass(Patience)
+			step(w)
+		}
+		if w.pass(keepFor); n.losses != 1 {
+			t.Errorf("%s: %d notices, want 1", name, n.losses)
+		}
+	}
+
+	w, n := away(t)
+	w.connect(0, 2)
+	heal(w)
+	w.pass(together + Patience)
+	w.disconnect(0, 1)
+	w.disconnect(0, 2)
+	w.pass(2 * together)
+	if restart(w); n.losses != 0 {
+		t.Errorf("a failover some time after an outage causes %d notices", n.losses)
+	}
+}
+
 // The queue for a node that is slow, but connected, overflows. Its subscribers get no message from behind the gap.
 func TestTheNoticeOfALossComesFirst(t *testing.T) {
 	w := connected(t, 2)

@@ -8,7 +8,8 @@
 // # Promises
 //
 //   - Once the other nodes know a subscription (Hub.Await), it gets each message that a client publishes later on any node,
-//     or its node is told of the loss (Arrival.Loss). That holds while the processes of both nodes live.
+//     or its node is told of the loss (Arrival.Loss). If the publisher's process ends, that holds only after an outage of the subscriber's
+//     node in a cluster of three or more (orphans.go).
 //   - The messages that one node publishes reach another one in their order, each at most once. Publication.Clients counts
 //     the clients that have been sent the message.
 //   - No client waits for another node for more than Patience. A node for which a client has waited that long is late.

@@ -35,6 +35,7 @@ type Hub struct {
 	waits    []*Wait
 	stopped  bool
 	merge    merge
+	outage   outage
 	// tickedAt is the time of the latest Tick, and tickingSince that of the latest one after an interruption.
 	tickedAt, tickingSince time.Duration
 	// substitute takes the place of all messages of CacheTopic so far, for a node that has missed one.
