@@ -169,6 +169,7 @@ type Core struct {
 	disk      diskSpace           // free disk space
 	pages     pages.Cache         // of all replicas
 	limit     dataLimit           // CONFIG SET maxmemory
+	loading   bool                // a restore makes programs wait
 	repairs   repairs             // repairs of damaged replicas
 	backups   *cut.Node           // cuts and snapshots for backups
 	scrub     scrubbing           // background check of the stored data

@@ -70,6 +70,9 @@ func (c *Core) serveWrite(p *tabletState, r *tablet.Request) request.Outcome {
 	if c.awaitsTime(p, r.Commands) {
 		return request.TimeUnconfirmed
 	}
+	if c.loading && p.id != System && awaitsRestore(r.Commands) {
+		return request.Restoring
+	}
 	if r.Known.Coordinated {
 		return c.txn.coordinator.Take(g, r)
 	}

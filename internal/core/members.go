@@ -3,6 +3,7 @@ package core
 import (
 	"errors"
 
+	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/membership"
@@ -52,6 +53,7 @@ func (c *Core) handleMembership() {
 		c.learnTablets(r.Slots().First()...) // an idle node ticks rarely
 		c.adoptMemory(r)
 		c.adoptLimit(r)
+		c.loading = admin.BackupsOf(r.Parameters()).Restore.IsLoading()
 		c.notices.Adopt(r)
 		c.heavy.Long.Running.Limit.Store(scriptLimit(r))
 		c.heavy.Long.Running.Info.Store(command.InfoSettingsOf(r.Parameters()))

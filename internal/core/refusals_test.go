@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/cluster/registry"
 	"github.com/quorddb/quord/internal/core"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/statemachine"
@@ -52,6 +53,19 @@ func TestARefusalNamesItsCause(t *testing.T) {
 		nodes := []*sim.Machine{w.Leader(tab), w.Follower(tab)}
 		w.mustRefuse(nodes, tab, line("SET", b.key, "v"), "locked", "has locked a key")
 		w.mustRefuse(nodes, tab, line("GET", b.key), "locked", "has locked a key")
+	})
+	t.Run("a restore", func(t *testing.T) { // these requests have passed no session, like those of a node that does not know of the restore
+		w, leader, followers := oneTablet(t, 3)
+		record := func(restore string) {
+			w.change(leader, registry.Command{SetParameters: &registry.SetParameters{Values: map[string]string{admin.RestoreParameter: restore}}})
+			w.run(time.Second)
+		}
+		record(`{"loading":true}`)
+		w.mustRefuse([]*sim.Machine{leader, followers[0]}, 0, line("SET", "n", "7"), "restoring", "a restore of all keys")
+		record("")
+		if got := w.must(followers[0], "INCR", "n"); got != ":1\r\n" {
+			t.Errorf("after the restore, INCR answers %q", got)
+		}
 	})
 	t.Run("a split", func(t *testing.T) {
 		w, leader, followers := oneTablet(t, 3)

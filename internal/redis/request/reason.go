@@ -23,6 +23,7 @@ const (
 	KeysMoving
 	Overdue
 	TimeUnconfirmed
+	Restoring
 )
 
 // reasonShift is the position of the reason in an Outcome.
@@ -58,6 +59,7 @@ var reasons = [...]Reason{
 	KeysMoving >> reasonShift:        {"keys_moving", "keys are moving to other slots, and take turns with searches"},
 	Overdue >> reasonShift:           {"overdue", "earlier commands across tablets have left too little of --request-timeout"},
 	TimeUnconfirmed >> reasonShift:   {"time_unconfirmed", "the clocks are over 30 days ahead of its time, so it waits up to 3 minutes. If they are right, run `quord set time now`"},
+	Restoring >> reasonShift:         {"restoring", "a restore of all keys is unfinished"},
 }
 
 // Kind returns the outcome without its reason.
