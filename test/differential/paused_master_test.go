@@ -44,7 +44,8 @@ func inManual(t *testing.T, words string) string {
 }
 
 // CLIENT PAUSE holds the commands of Sentinels, too. If they promote the replica, programs write there, and the cluster lacks these writes.
-// The steps of the manual prevent that. If the user leaves out the one for Sentinels, the import fails once the replica is promoted.
+// The steps of the manual prevent that. If the user leaves out the one for Sentinels, the import fails once the replica is promoted. So does
+// one that only begins afterwards.
 func TestTheCutOverFromAMasterWithSentinels(t *testing.T) {
 	t.Parallel()
 	careful, hasty, to, other := startWatchedMaster(t, 3), startWatchedMaster(t, 1), newTestRedis(t), newTestRedis(t)
@@ -63,6 +64,8 @@ func TestTheCutOverFromAMasterWithSentinels(t *testing.T) {
 	untilReply(t, hasty.sentinels[0].Redis, "SENTINEL GET-MASTER-ADDR-BY-NAME main", hasty.replica.port)
 	untilReply(t, dialNode(t, hasty.replica.addr), "SET later 1", "+OK")
 	bad.interrupt(t, 1, hasty.replica.addr+", which has been promoted")
+	verb(t, 1, "name a Sentinel", "import", "--replace", "--from", "redis://"+hasty.master.addr, "--addr", addrOf(other))
+	verb(t, 0, "imported 1 key;", "import", "--replace", "--from", "redis://"+hasty.sentinels[0].addr, "--addr", addrOf(other))
 
 	good.interrupt(t, 0, "imported 101 keys")
 	for _, s := range careful.sentinels { // by now they have been without an answer for longer than their former limit

@@ -32,6 +32,9 @@ func (d *Deployment) discover(ctx context.Context) (*view, error) {
 		return d.discoverCluster(ctx)
 	}
 	m, _, err := inspect(ctx, s)
+	if err == nil {
+		err = s.checkNotDeserted(ctx)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -20,8 +20,10 @@ const maxReplicas = 64
 // lineage holds a server's roles and replicas so far.
 type lineage struct {
 	wasMaster, isMaster bool
+	replid              string            // the replication id at the latest look
 	replicas            map[string]string // by address: the master's replication id when it last had this replica
 	connected           []string          // the addresses at the latest look
+	checked             bool              // by checkNotDeserted
 }
 
 // note adds the fields of INFO replication.
@@ -29,7 +31,7 @@ func (l *lineage) note(info map[string]string) {
 	if info["role"] == "" { // the user may have lost the right to INFO
 		return
 	}
-	l.isMaster, l.connected = info["role"] == "master", nil
+	l.isMaster, l.replid, l.connected = info["role"] == "master", info["master_replid"], nil
 	if l.wasMaster = l.wasMaster || l.isMaster; !l.isMaster {
 		return
 	}
@@ -47,6 +49,22 @@ func (l *lineage) note(info map[string]string) {
 			l.replicas[addr] = info["master_replid"]
 		}
 	}
+}
+
+// checkNotDeserted returns an error if Sentinels watch a master that has no replica at the first look. A failover before that look leaves no
+// other trace.
+func (s *Server) checkNotDeserted(ctx context.Context) error {
+	if l := &s.lineage; !l.checked && l.isMaster && len(l.connected) == 0 {
+		clients, err := s.Do(ctx, "CLIENT", "LIST")
+		if err != nil && !isBarred(err) {
+			return err
+		}
+		if list, _ := clients.(string); strings.Contains(list, " name=sentinel-") {
+			return fmt.Errorf("%s has Sentinels but no replica, so they may have chosen another master: name a Sentinel in the URL instead", s.Addr)
+		}
+	}
+	s.lineage.checked = true
+	return nil
 }
 
 // Confirm returns an error if another server may have taken the place of one of these masters. The error wraps ErrChanged if the
@@ -91,8 +109,11 @@ func (s *Server) replacement(ctx context.Context, warn func(error)) string {
 		switch {
 		case err != nil:
 			warn(fmt.Errorf("%s has lost its replica %s: check that this has not become the master: %w", s.Addr, addr, err))
-		case info["role"] == "master" && info["master_replid2"] == l.replicas[addr]:
+		case info["master_replid2"] != l.replicas[addr] || info["master_replid"] == l.replid:
+		case info["role"] == "master":
 			return "had the replica " + addr + ", which has been promoted"
+		default:
+			return "had the replica " + addr + ", which now follows " + net.JoinHostPort(info["master_host"], info["master_port"])
 		}
 	}
 	return ""
