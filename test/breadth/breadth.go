@@ -26,7 +26,11 @@ type dataSet struct {
 	keys, elements int    // the ranges of the placeholders
 	fill           string // is executed once for each key
 	refill         bool   // before each measurement, and not only before the first
-	loads          []load
+	// polls is set if one client sends commands that are meant to find nothing.
+	polls bool
+	// replicated is set if Quord has three nodes, and no peer. The clients are at the leader.
+	replicated bool
+	loads      []load
 }
 
 // load is a row of the results.
@@ -112,12 +116,15 @@ func (o options) measure(ctx context.Context, sets []dataSet, out io.Writer) (ro
 // compare measures a load on Quord and on its peer in turn.
 func (o options) compare(ctx context.Context, running servers, set dataSet, l load) (r row, err error) {
 	r.load = l
-	if !o.alone {
+	if !o.alone && !set.replicated {
 		if r.peer, err = running.peerFor(ctx, l.commands); err != nil {
 			return r, err
 		}
 	}
 	names := []string{quord}
+	if set.replicated {
+		names[0] = quordRing
+	}
 	if r.peer != "" {
 		names = append(names, r.peer)
 	}
@@ -133,7 +140,7 @@ func (o options) compare(ctx context.Context, running servers, set dataSet, l lo
 		}
 		figures[name] = append(figures[name], f)
 	}
-	r.ours, r.theirs = median(figures[quord]), median(figures[r.peer])
+	r.ours, r.theirs = median(figures[names[0]]), median(figures[r.peer])
 	return r, nil
 }
 
@@ -147,6 +154,9 @@ func median(figures []figure) figure {
 
 // turn prepares a server for a load, and measures it once.
 func (o options) turn(ctx context.Context, s *server, set dataSet, l load) (figure, error) {
+	if set.polls {
+		o.connections = 1
+	}
 	g, err := connect(ctx, s, o.connections, set)
 	if err != nil {
 		return figure{}, err

@@ -57,7 +57,7 @@ func expand(t *testing.T, parsed template) (commands [][][]byte) {
 // A mistyped input would otherwise show only in the middle of a long run.
 func TestAllInputsAreCommands(t *testing.T) {
 	names := map[string]bool{}
-	for _, set := range slices.Concat(hardWork, mixes, walk(1, 20, 1)) {
+	for _, set := range slices.Concat(hardWork, idleWork, mixes, walk(1, 20, 1)) {
 		texts := []string{set.fill}
 		for _, l := range set.loads {
 			if names[l.name] {

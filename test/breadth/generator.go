@@ -36,6 +36,7 @@ type connection struct {
 	out       []byte // commands that are not sent yet
 	commands  int    // their number
 	keepReply bool
+	polls     bool // a reply may have found nothing
 }
 
 var letters = sync.OnceValue(func() []byte {
@@ -59,7 +60,7 @@ func connect(ctx context.Context, s *server, connections int, set dataSet) (*gen
 		random := rand.New(rand.NewPCG(s.turns, uint64(i))) // repeating the writes of an earlier turn would change nothing
 		g.connections = append(g.connections, &connection{
 			values: values{elements: set.elements, random: random, letters: letters()},
-			socket: socket, in: bufio.NewReaderSize(socket, 64<<10), hot: rand.NewZipf(random, 1.01, 1, uint64(set.keys-1)), serial: &s.serial,
+			socket: socket, in: bufio.NewReaderSize(socket, 64<<10), hot: rand.NewZipf(random, 1.01, 1, uint64(set.keys-1)), serial: &s.serial, polls: set.polls,
 		})
 	}
 	return g, nil
@@ -210,8 +211,11 @@ func (c *connection) add(t *template, key int) error {
 		c.numbers[newNumber] = int64(c.elements) + c.serial.Add(1)
 	}
 	for _, command := range t.commands {
-		c.out, c.commands = c.appendCommand(c.out, command), c.commands+1
-		if command.wait {
+		for more := true; more; more = command.scans && string(c.reply) != "0" {
+			c.out, c.commands = c.appendCommand(c.out, command), c.commands+1
+			if !command.wait {
+				continue
+			}
 			if err := c.exchange(); err != nil {
 				return err
 			}
@@ -260,7 +264,7 @@ func (c *connection) skipReply() error {
 			continue
 		}
 		switch n, _ := resp.ParseInt(line[1 : len(line)-2]); {
-		case first && (n < 0 || n == 0 && line[0] == '*'):
+		case first && !c.polls && (n < 0 || n == 0 && line[0] == '*'):
 			return errNothing
 		case n < 0:
 		case line[0] == '*':

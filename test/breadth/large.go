@@ -9,6 +9,7 @@ import (
 	"math"
 	"os"
 	"regexp"
+	"slices"
 	"time"
 
 	"github.com/quorddb/quord/internal/storage/store"
@@ -27,6 +28,9 @@ type trial struct {
 	steady []string
 	// killedUnder is the operation under whose load Quord is killed at the end. If it is empty, Quord is killed at rest.
 	killedUnder string
+	// delay, if not nil, measures how late the server removes some keys. delayOf names them.
+	delay   func(context.Context, *server, *generator) (time.Duration, error)
+	delayOf string
 }
 
 // phase is a fixed number of operations. Its time includes the checkpoints and compactions that it leaves.
@@ -59,19 +63,17 @@ func trials(keys int) []trial {
 		{name: "renew by EXPIRE", operation: "EXPIRE key:<k> 86400", operations: few, last: true},
 		{name: "renew by GETEX", operation: "GETEX key:<k> EX 86400", operations: few, last: true},
 	}}
-	shortLived := trial{name: "keys for 5 s", peer: valkey, keys: few, pipeline: 16, phases: []phase{
-		{name: "write and expire", operation: "SET key:<k> <100B> EX 5", operations: few, inOrder: true, last: true},
-	}}
 	const batch, mset = 50, "MSET 50( key:<any> <1000B> )"
 	fifth := keys / 5 / batch
-	return []trial{strings, sessions, shortLived, many("hashes", "HSET key:<k> 5( field% <20B> )", "HGETALL key:<k>"), {
+	hashes := many("hashes", "HSET key:<k> 5( field% <20B> )", "HGETALL key:<k>")
+	return append(slices.Concat([]trial{strings, sessions, hashes}, shortLived(keys*3/5)), trial{
 		name: "values of 1 kB", peer: kvrocks, memory: 1024, keys: 1, elements: 5 * keys, pipeline: 1, phases: []phase{
 			{name: "first fifth of the load", operation: mset, operations: fifth},
 			{operation: mset, operations: 3 * fifth},
 			{name: "last fifth", operation: mset, operations: fifth, last: true, payload: batch * 1000},
 			{name: "read", operation: "MGET 50( key:<any> )", operations: fifth},
 		},
-	}}
+	})
 }
 
 // outcome is the result of a trial on one server.
@@ -80,6 +82,7 @@ type outcome struct {
 	written     float64 // bytes that the server has written for each byte of payload
 	memory      float64 // MB, at the peak
 	longestWait time.Duration
+	delay       time.Duration
 	restart     time.Duration // after kill -9; 0 for a peer
 }
 
@@ -97,7 +100,7 @@ func BindLarge(flags *flag.FlagSet) func(context.Context, io.Writer) error {
 	o := largeOptions{options: options{duration: time.Minute, rounds: 3, connections: 50}}
 	o.bind(flags)
 	flags.Lookup("duration").Usage = "how long the longest wait is measured"
-	flags.IntVar(&o.keys, "keys", 5_000_000, "number of strings, of hashes, and of values of 1 kB; two fifths as many keys have an expiry")
+	flags.IntVar(&o.keys, "keys", 5_000_000, "number of strings, of hashes, and of values of 1 kB; there are two fifths as many sessions, and three fifths as many short-lived keys")
 	return func(ctx context.Context, out io.Writer) error { return o.measure(ctx, out) }
 }
 
@@ -168,6 +171,10 @@ func (o largeOptions) take(ctx context.Context, s *server, t trial) (result outc
 		if result.longestWait, err = g.steadily(ctx, t.steady, steadyRate, o.duration); err != nil {
 			return result, err
 		}
+	}
+	if t.delay != nil { // nothing else is measured
+		result.delay, err = t.delay(ctx, s, g)
+		return result, err
 	}
 	kb, err := cluster.ProcessField(fmt.Sprintf("/proc/%d/status", s.pid), "VmHWM:")
 	result.memory = float64(kb<<10) / 1e6

@@ -56,6 +56,7 @@ func writeComparisons(out io.Writer, all []comparison) {
 		c.writeFigure(out, "bytes written for a byte of the last fifth", "%.1f", func(o outcome) float64 { return o.written })
 		c.writeFigure(out, fmt.Sprintf("longest wait at %d requests a second, ms", steadyRate), "%.0f",
 			func(o outcome) float64 { return float64(o.longestWait) / float64(time.Millisecond) })
+		c.writeFigure(out, c.delayOf+", seconds late", "%.1f", func(o outcome) float64 { return o.delay.Seconds() })
 		kill := "kill -9"
 		if c.killedUnder != "" {
 			kill += " under load"
@@ -70,6 +71,8 @@ func (c comparison) writeFigure(out io.Writer, name, format string, number func(
 	case ours == 0:
 	case theirs == 0:
 		fmt.Fprintf(out, "| %s: %s | "+format+" | | |\n", c.name, name, ours)
+	case c.delay != nil: // the peer is often on time
+		fmt.Fprintf(out, "| %s: %s | "+format+" | "+format+" | |\n", c.name, name, ours, theirs)
 	default:
 		fmt.Fprintf(out, "| %s: %s | "+format+" | "+format+" | %.2f |\n", c.name, name, ours, theirs, ours/theirs)
 	}

@@ -21,10 +21,14 @@ import (
 // The names of the servers.
 const quord, valkey, redis, kvrocks = "Quord", "Valkey", "Redis", "Kvrocks"
 
+// quordRing is the name of the leader of three nodes.
+const quordRing = "Quord, 3 nodes"
+
 // server is a running process.
 type server struct {
 	addr  string
 	pid   int
+	ring  []int        // the processes of the other nodes
 	dir   string       // of a peer
 	watch string       // tells a person where to look at the server
 	stop  func() error // also removes the data
@@ -69,9 +73,12 @@ func (all servers) use(ctx context.Context, name string) (s *server, err error) 
 
 // start starts a server. memory is the size of its caches in MiB, or 0 for its default.
 func start(ctx context.Context, name string, memory int) (s *server, err error) {
-	if name == quord {
-		s, err = startQuord(ctx, memory)
-	} else {
+	switch name {
+	case quord:
+		s, err = startQuord(ctx, 1, memory)
+	case quordRing:
+		s, err = startQuord(ctx, 3, memory)
+	default:
 		s, err = startPeer(ctx, name, memory)
 	}
 	if err != nil {
@@ -110,13 +117,13 @@ func (all servers) peerFor(ctx context.Context, commands []string) (string, erro
 // patience bounds the start of a server, and its replies to a pipeline.
 const patience = time.Minute
 
-func startQuord(ctx context.Context, memory int) (*server, error) {
+func startQuord(ctx context.Context, nodes, memory int) (*server, error) {
 	if _, err := cluster.Binary(); err != nil { // a build may take longer than a start
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	cfg := cluster.Config{Nodes: 1}
+	cfg := cluster.Config{Nodes: nodes}
 	if memory > 0 {
 		cfg.Flags = []string{"--memory", fmt.Sprint(memory, "MiB")}
 	}
@@ -124,7 +131,17 @@ func startQuord(ctx context.Context, memory int) (*server, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := c.Nodes[0]
+	n, ring := c.Nodes[0], []int(nil)
+	if nodes > 1 {
+		if n, _, err = c.Leader(ctx, "key"); err != nil {
+			return nil, errors.Join(err, c.Remove())
+		}
+	}
+	for _, other := range c.Nodes {
+		if other != n {
+			ring = append(ring, other.PID())
+		}
+	}
 	restart := func(ctx context.Context) (time.Duration, error) {
 		ctx, cancel := context.WithTimeout(ctx, patience)
 		defer cancel()
@@ -133,7 +150,7 @@ func startQuord(ctx context.Context, memory int) (*server, error) {
 		err = errors.Join(err, n.Start(), n.WaitReady(ctx))
 		return time.Since(begun), err
 	}
-	return &server{addr: c.Addresses()[0], pid: n.PID(), watch: "http://" + n.HTTPAddr + "/debug/pprof/profile", stop: c.Remove, restart: restart}, nil
+	return &server{addr: c.Addresses()[slices.Index(c.Nodes, n)], pid: n.PID(), ring: ring, watch: "http://" + n.HTTPAddr + "/debug/pprof/profile", stop: c.Remove, restart: restart}, nil
 }
 
 // startPeer starts a server that `make bench` has installed.
@@ -166,10 +183,14 @@ func startPeer(ctx context.Context, name string, memory int) (*server, error) {
 // processorTime returns the time for which the server's threads have run. cluster.ProcessCPU counts in steps of 10 ms, which is too
 // coarse for the walk.
 func (s *server) processorTime() (sum time.Duration, err error) {
-	pattern := fmt.Sprintf("/proc/%d/task/*/schedstat", s.pid)
-	paths, _ := filepath.Glob(pattern) // the pattern is valid
-	if paths == nil {
-		return 0, fmt.Errorf("read the processor time: there is no %s", pattern)
+	var paths []string
+	for _, pid := range append([]int{s.pid}, s.ring...) {
+		pattern := fmt.Sprintf("/proc/%d/task/*/schedstat", pid)
+		threads, _ := filepath.Glob(pattern) // the pattern is valid
+		if threads == nil {
+			return 0, fmt.Errorf("read the processor time: there is no %s", pattern)
+		}
+		paths = append(paths, threads...)
 	}
 	for _, path := range paths {
 		b, err := os.ReadFile(path)

@@ -14,6 +14,7 @@ import (
 //
 //	;         ends a command
 //	/         ends a command, and waits for the replies so far
+//	...       like /, and then repeats the command until the first string of its reply is 0, as at the end of a scan
 //	50( a b ) repeats words; within them, % counts from 1
 //
 // A word may contain placeholders. The first four keep their value throughout an operation:
@@ -36,6 +37,7 @@ type template struct {
 type pattern struct {
 	words [][]piece
 	wait  bool
+	scans bool
 }
 
 // piece is a part of a word.
@@ -90,14 +92,14 @@ func parseTemplate(text string) (t template, err error) {
 	}
 	var words [][]piece
 	for word := range strings.FieldsSeq(text + " ;") {
-		if word != ";" && word != "/" {
+		if word != ";" && word != "/" && word != "..." {
 			pieces, err := t.parseWord(word)
 			if err != nil {
 				return t, err
 			}
 			words = append(words, pieces)
 		} else if words != nil {
-			t.commands, words = append(t.commands, pattern{words, word == "/"}), nil
+			t.commands, words = append(t.commands, pattern{words, word != ";", word == "..."}), nil
 		}
 	}
 	return t, nil

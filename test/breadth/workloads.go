@@ -13,7 +13,7 @@ func BindWorkloads(flags *flag.FlagSet) func(context.Context, io.Writer) error {
 	o := options{duration: 2 * time.Second, rounds: 3, connections: 50}
 	o.bind(flags)
 	return func(ctx context.Context, out io.Writer) error {
-		rows, err := o.measure(ctx, slices.Concat(hardWork, mixes), out)
+		rows, err := o.measure(ctx, slices.Concat(hardWork, idleWork, mixes), out)
 		writeTable(out, rows)
 		return err
 	}
@@ -50,6 +50,36 @@ var hardWork = []dataSet{
 		hard("WATCH, GET, MULTI, SET, EXEC", 1, only("WATCH key:<k> / GET key:<k> / MULTI ; SET key:<k> <100B> ; EXEC")),
 	}},
 	{keys: 100_000, loads: []load{hard("HSET of 50 fields of 100 B", 1, only("HSET <k> 50( field:% <100B> )"))}},
+	{keys: 10_000, fill: "SET page:<k> <20000B> EX 86400", loads: []load{
+		hard("sessions of 20 kB: KEYS prefix* among 10,000", 1, only("KEYS page:77*")),
+		{name: "sessions of 20 kB: a whole SCAN MATCH", pipeline: 1, prepare: "ECHO 0", mix: only("SCAN <reply> MATCH page:77* COUNT 1000 ...")},
+		hard("sessions of 20 kB: KEYS in a script", 1, only("EVAL return<_>redis.call('KEYS',ARGV[1]) 0 page:77*")),
+		hard("sessions of 20 kB: RANDOMKEY", 1, only("RANDOMKEY")),
+		hard("sessions of 20 kB: EXPIRE", 1, only("EXPIRE page:<k> 86400")),
+	}},
+	{keys: 1, elements: 200, fill: "200( SET % <100000B> ; )", loads: []load{hard("MGET of 20 values of 100 kB", 1, only("MGET 20( <any> )"))}},
+	{keys: 1, fill: "RPUSH active 20000( job:% )", loads: []load{
+		hard("RPUSH and LREM -1 among 20,000", 1, only("RPUSH active <new> ; LREM active -1 <new>")),
+		hard("COMMAND", 1, only("COMMAND")),
+		hard("INFO", 1, only("INFO")),
+	}},
+}
+
+// dueJob is a script that finds no job that is due.
+const dueJob = "EVAL local<_>due=redis.call('ZRANGEBYSCORE',KEYS[1],0,ARGV[1],'LIMIT',0,1)<nl>" +
+	"if<_>due[1]<_>then<_>redis.call('ZREM',KEYS[1],due[1])<_>end<nl>return<_>due[1] 1 delayed 5"
+
+// idleWork holds the writes of idle workers, and of clients that wait for a lock. They change nothing.
+var idleWork = []dataSet{
+	{keys: 1, fill: "SET lock owner ; ZADD delayed 9 job", polls: true, loads: []load{
+		hard("one client: RPOP of nothing", 1, only("RPOP queue")),
+		hard("one client: SET NX that fails", 1, only("SET lock other NX EX 30")),
+		hard("one client: DEL of nothing", 1, only("DEL absent")),
+		hard("one client: a script that finds no due job", 1, only(dueJob)),
+	}},
+	{keys: 1, fill: "SET lock owner ; ZADD delayed 9 job", polls: true, replicated: true, loads: []load{
+		hard("those four at the leader of three nodes", 1, []part{{1, "RPOP queue"}, {1, "SET lock other NX EX 30"}, {1, "DEL absent"}, {1, dueJob}}),
+	}},
 }
 
 func mixed(name string, pipeline int, mix ...part) load {

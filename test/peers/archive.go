@@ -24,6 +24,7 @@ import (
 
 const (
 	quordRestore = "Quord, 1 node, restore"
+	quordSmall   = "Quord, 1 node, --memory 576MiB"
 	valkeyLoad   = "Valkey, load"
 	quordArchive = "Quord, 3 nodes, archive"
 	// archiveFor is the shortest time of the writes that are archived.
@@ -32,6 +33,7 @@ const (
 
 var (
 	saving      = load{"save", 1}
+	savingInUse = load{"save beside a client", 1}
 	loading     = load{"load", 1}
 	highestRate = load{"SET", 16}
 	archiving   = load{"archive", 16}
@@ -42,7 +44,8 @@ func archiveSystems(o options) []system {
 	q := &quord{resp: resp{name: quordRestore, loads: []load{saving, loading}}, nodes: 1}
 	v := &redisServer{resp: resp{name: valkeyLoad, loads: []load{saving, loading}}, work: o.work, flags: []string{"--enable-debug-command", "local"}}
 	three := &quord{resp: resp{name: quordArchive, loads: []load{highestRate, archiving, replaying}}, nodes: 3}
-	return []system{driven{q, &q.resp, restorer{q: q}}, driven{v, &v.resp, reloader{}}, driven{three, &three.resp, new(archiver)}}
+	small := &quord{resp: resp{name: quordSmall, loads: []load{saving, savingInUse}}, nodes: 1, flags: []string{"--memory", "576MiB"}}
+	return []system{driven{q, &q.resp, restorer{q: q}}, driven{small, &small.resp, saver{}}, driven{v, &v.resp, reloader{}}, driven{three, &three.resp, new(archiver)}}
 }
 
 // verb runs quord. It returns the output, and a measurement of one operation with the processor time of that process.
@@ -92,6 +95,38 @@ func (restorer) run(ctx context.Context, o options, server *resp, l load) (measu
 	}
 	_, m, err := verb(ctx, "restore", filepath.Join(o.work, "backup"), "--addr", server.addrs[0])
 	return m, errors.Join(err, os.RemoveAll(filepath.Join(o.work, "backup")))
+}
+
+// saver takes backups of two fifths of the data: of an idle node, and beside a client with ten SETs a second.
+type saver struct{}
+
+func (saver) part(o options) options {
+	o.copied = o.copied * 2 / 5
+	return o
+}
+
+func (s saver) fill(ctx context.Context, o options, server *resp) error {
+	return savedValues{}.fill(ctx, s.part(o), server)
+}
+
+func (saver) prepare(context.Context, options, *resp, load) error { return nil }
+
+func (saver) run(ctx context.Context, o options, server *resp, l load) (measurement, error) {
+	writing, stop := context.WithCancel(ctx)
+	written := make(chan error, 1)
+	go func() {
+		client := workload.NewClient(server.addrs[0], 1)
+		defer client.Close()
+		var err error
+		for l == savingInUse && err == nil && workload.Sleep(writing, 100*time.Millisecond) == nil {
+			err = client.Set(ctx, "key", "value", 0).Err()
+		}
+		written <- err
+	}()
+	dest := filepath.Join(o.work, "small")
+	_, m, err := verb(ctx, "backup", dest, "--addr", server.addrs[0])
+	stop()
+	return m, errors.Join(err, <-written, os.RemoveAll(dest))
 }
 
 // reloader makes Valkey save its keys, and load them when it is empty.
@@ -215,6 +250,12 @@ func writeArchive(out io.Writer, o options, r *results) {
 	if m, ok := r.median(quordRestore, saving); ok && compared {
 		fmt.Fprintf(out, "| `quord backup` of %d values of 1,000 B, which Valkey saves in %.1f s | %.1f s, %.1f times | node %.1f s, command %.1f s |\n",
 			savedValues{}.count(o), 1/saved.perSecond, 1/m.perSecond, saved.perSecond/m.perSecond, seconds(m), m.verbCPU.Seconds())
+	}
+	idle, measured := r.median(quordSmall, saving)
+	if m, ok := r.median(quordSmall, savingInUse); ok && measured {
+		mb := saver{}.part(o).copied
+		fmt.Fprintf(out, "| `quord backup` of %d MB with `--memory 576MiB` | %.1f s | node %.1f s a GB |\n", mb, 1/idle.perSecond, seconds(idle)*1000/float64(mb))
+		fmt.Fprintf(out, "| the same beside ten SETs a second | %.2f of that rate | node %.1f s a GB |\n", m.perSecond/idle.perSecond, seconds(m)*1000/float64(mb))
 	}
 	theirs, compared := r.median(valkeyLoad, loading)
 	if compared {

@@ -41,7 +41,7 @@ func TestThePictureOfLargeDataShowsTheShares(t *testing.T) {
 	const head = "2 cores, go1.26. 5000 keys, 50 connections.\n\n| rate | Quord | Valkey | share |\n|---|--:|--:|--:|\n"
 	const others = "\n| figure | Quord | peer | multiple |\n|---|--:|--:|--:|\n| memory | 3 | 1 | 3.00 |\n"
 	picture := string(largePicture(head + "| load | 1 (2) | 2 (1) | 0.50 |\n| read | 3 (1) | Kvrocks: 2 (1) | 1.50 |\n" + others))
-	for text, want := range map[string]bool{"with 5000 keys,": true, ">load<": true, ">0.50<": true, ">read (Kvrocks)<": true, "memory": false} {
+	for text, want := range map[string]bool{">load<": true, ">0.50<": true, ">read (Kvrocks)<": true, "memory": false} {
 		if strings.Contains(picture, text) != want {
 			t.Errorf("the picture has %q: %v, want %v", text, !want, want)
 		}

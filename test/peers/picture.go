@@ -21,7 +21,7 @@ func valkeyPicture(r *results) []byte {
 	put := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
 	put(`<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" width="%[1]d" height="%[2]d" font-family="DejaVu Sans, Verdana, sans-serif" font-size="12">`, width, height)
 	put(`<rect width="%d" height="%d" fill="#ffffff"/>`, width, height)
-	put(`<text x="%d" y="22" font-size="15" font-weight="bold">Requests a second of one node, as a share of Valkey's</text>`, left)
+	put(`<text x="%d" y="22" font-size="15" font-weight="bold">Requests a second of one node, as a share of a Valkey that syncs every write</text>`, left)
 	put(`<text x="%d" y="40" fill="#555555">%s</text>`, left, html.EscapeString(machine()))
 	for share, stroke := range []string{"#555555", "#999999"} {
 		put(`<path d="M%d %.1fH%d" stroke="%s"/>`, left, y(float64(share)), width-right, stroke)
@@ -86,9 +86,7 @@ func largePicture(figures string) []byte {
 	if bars == nil {
 		return nil
 	}
-	_, rest, _ = strings.Cut(figures, ". ")
-	keys, _, _ := strings.Cut(rest, ",")
-	return barChart("The rate of one node with "+keys+", as a share of its peer's", "The peer is Valkey unless named; all sync every write",
+	return barChart("The rate of one node with millions of keys, as a share of its peer's", "The peer is Valkey unless named; all sync every write",
 		"%.2f", bars, []bar{{"0", 0}, {"1: as fast as the peer", 1}})
 }
 
