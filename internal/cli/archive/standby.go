@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -42,7 +41,7 @@ type State struct {
 	// Policies holds the keyspaces and users as items of package parts.
 	Policies []byte
 	// Changed has the keys that have changed since the last successful Copy, by database. With All, any other may differ too.
-	Changed [record.Databases][]string
+	Changed [record.Databases]map[string]keycopy.Change
 	All     bool
 	// NewIndexes tells that the definitions of the indexes have changed since then.
 	NewIndexes bool
@@ -81,8 +80,7 @@ type standby struct {
 	heard time.Time // of the last file, or of the last look for another branch
 
 	// changed holds the keys that the mirror lacks, and all tells that any other may differ, too.
-	changed [record.Databases]map[string]struct{}
-	count   int
+	changed keycopy.Changes
 	all     bool
 	indexes bool // see State.NewIndexes
 	// broken is why the store cannot go on, or nil. partial tells that it has half of a transaction.
@@ -245,7 +243,7 @@ func (s *standby) replay(l *loaded) error {
 			if isOfIndexes(c) {
 				s.indexes = true
 			} else {
-				s.note(c.Database, keysOf(c))
+				s.note(c)
 			}
 		}
 	}
@@ -257,18 +255,11 @@ func (s *standby) replay(l *loaded) error {
 }
 
 // note notes the keys of a change. One without any is a flush, a SWAPDB, or a change of functions.
-func (s *standby) note(database uint8, keys [][]byte) {
-	if s.all = s.all || len(keys) == 0 || s.count >= maxChanged; s.all {
-		return
+func (s *standby) note(c *history.Command) {
+	keys := keysOf(c)
+	if s.all = s.all || len(keys) == 0 || s.changed.Count >= maxChanged; !s.all {
+		s.changed.Note(int(c.Database), c.Args, keys)
 	}
-	if s.changed[database] == nil {
-		s.changed[database] = map[string]struct{}{}
-	}
-	s.count -= len(s.changed[database])
-	for _, key := range keys {
-		s.changed[database][string(key)] = struct{}{}
-	}
-	s.count += len(s.changed[database])
 }
 
 // advance brings the store to the end of the archive. If no files lead there, it begins again with another branch, or with a later backup once
@@ -443,7 +434,7 @@ func (s *standby) copy(ctx context.Context) error {
 	if err := s.to.Copy(ctx, s.state()); err != nil {
 		return err
 	}
-	s.all, s.indexes, s.count, s.changed = false, false, 0, [record.Databases]map[string]struct{}{}
+	s.all, s.indexes, s.changed = false, false, keycopy.Changes{}
 	return nil
 }
 
@@ -456,9 +447,7 @@ func (s *standby) state() *State {
 		}
 	}
 	state.Keys.Omits, state.Keys.Indexes = s.store.IsSpoiled, s.store.Indexes
-	for database, names := range s.changed {
-		state.Changed[database] = slices.Collect(maps.Keys(names))
-	}
+	state.Changed = s.changed.Keys
 	return state
 }
 

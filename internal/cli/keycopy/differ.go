@@ -31,6 +31,8 @@ type Differ struct {
 	// silently, a sketch, and a large list of which Renew has compared only the ends. It is also called for a document
 	// whose copy may have rounded numbers. It may be nil.
 	Unsure func(*Key)
+	// Changes holds the changes of some keys since To was equal to From. It may be nil. From must not change meanwhile.
+	Changes map[string]Change
 
 	small []*Key // keys of a single part that wait for their comparison
 	bytes int    // the size of their elements

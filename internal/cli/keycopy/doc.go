@@ -2,7 +2,7 @@
 //
 // A Reader reads the keys of a server, and a Writer stores them in one. A Differ copies from one server to another, and writes only
 // the differences. Copied remembers which keys were copied, so that a Differ can delete those that are gone. All use ordinary
-// commands of Redis, so each side can be Quord, Redis or a relative.
+// commands of Redis, so each side can be Quord, Redis or a relative. With Changes, a Differ reads only the changed elements of large keys.
 //
 // A file has one JSON object per line, as doc/export-format.md describes.
 //

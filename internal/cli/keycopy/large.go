@@ -49,6 +49,11 @@ func (d *Differ) part(ctx context.Context, k *Key) (err error) {
 				k, err = d.firstRange(ctx, k)
 			}
 		default:
+			if !k.More {
+				if equal, err := d.mergeElements(ctx, k); equal || err != nil {
+					return cmp.Or(err, ErrSkip)
+				}
+			}
 			k, err = d.differentElements(ctx, k)
 		}
 		if err != nil || k == nil {
@@ -139,22 +144,39 @@ func (d *Differ) removeOthers(ctx context.Context, l *large) error {
 		if part.Type != k.Type {
 			return nil
 		}
-		values, err := d.From.lookUp(ctx, part)
-		if err != nil {
+		removed, err := d.removeAbsent(ctx, part)
+		l.changed = l.changed || removed > 0
+		return err
+	})
+}
+
+// removeAbsent removes those elements of a part of To that From lacks, and returns their number.
+func (d *Differ) removeAbsent(ctx context.Context, part *Key) (int, error) {
+	values, err := d.From.lookUp(ctx, part)
+	if err != nil {
+		return 0, err
+	}
+	var absent []string
+	for i, v := range values {
+		if v == nil {
+			absent = append(absent, part.element(i)[0])
+		}
+	}
+	return len(absent), d.removeElements(ctx, part, absent)
+}
+
+// removeElements removes elements of a set, hash or sorted set by their names.
+func (d *Differ) removeElements(ctx context.Context, k *Key, names []string) error {
+	for some := range pieces(names, 1) {
+		remove := []any{map[Type]string{Set: "SREM", Hash: "HDEL", SortedSet: "ZREM"}[k.Type], k.Name}
+		for _, name := range some {
+			remove = append(remove, name)
+		}
+		if err := d.Writer.do(ctx, k, remove...); err != nil {
 			return err
 		}
-		remove := []any{map[Type]string{Set: "SREM", Hash: "HDEL", SortedSet: "ZREM"}[k.Type], k.Name}
-		for i, v := range values {
-			if v == nil {
-				remove = append(remove, part.element(i)[0])
-			}
-		}
-		if len(remove) == 2 {
-			return nil
-		}
-		l.changed = true
-		return d.Writer.do(ctx, k, remove...)
-	})
+	}
+	return nil
 }
 
 // length returns the number of elements of a collection. It is 0 if the key has another type by now.

@@ -250,18 +250,18 @@ func (r *Mirror) compare(ctx context.Context, d *keycopy.Differ, names func(cont
 	return d.Flush(ctx)
 }
 
-// Renew is Compare for some keys of a database.
-func (r *Mirror) Renew(ctx context.Context, from keycopy.Private, database int, names []string) error {
+// Renew is Compare for some keys of a database. The changes are those since the last call of either, which must have succeeded.
+func (r *Mirror) Renew(ctx context.Context, from keycopy.Private, database int, changes map[string]keycopy.Change) error {
 	if !slices.Contains(r.Databases, database) {
 		return nil
 	}
-	for some := range slices.Chunk(r.chosen(from, database, names), renewAtOnce) {
+	for some := range slices.Chunk(r.chosen(from, database, slices.Collect(maps.Keys(changes))), renewAtOnce) {
 		for _, name := range some {
 			delete(r.refused, changedKey{database, name})
 		}
 		d, whole := r.m.differFrom(from.In(database), database), some
 		if r.m.to.lacks(ctx, database) == nil { // otherwise the comparison names the keys
-			whole = nil
+			whole, d.Changes = nil, changes
 			d.Unsure = func(k *keycopy.Key) {
 				if k.Type == keycopy.List { // only its ends are compared
 					whole = append(whole, k.Name)

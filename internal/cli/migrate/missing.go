@@ -68,12 +68,12 @@ func (r *Mirror) forgetMended() {
 
 // Retry sends the refused keys and indexes again, because the user may have raised a limit of the target.
 func (r *Mirror) Retry(ctx context.Context, from keycopy.Private) error {
-	names := map[int][]string{}
+	var refused keycopy.Changes
 	for k := range r.refused {
-		names[k.database] = append(names[k.database], k.name)
+		refused.Set(k.database, k.name, keycopy.Change{})
 	}
-	for database := range names {
-		if err := r.Renew(ctx, from, database, names[database]); err != nil {
+	for database, changes := range refused.Keys {
+		if err := r.Renew(ctx, from, database, changes); err != nil {
 			return err
 		}
 	}

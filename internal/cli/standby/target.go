@@ -231,8 +231,8 @@ func (t *Target) copyKeys(ctx context.Context, s *archive.State, restarted, retr
 	if s.All || restarted {
 		return t.keys.Compare(ctx, s.Keys)
 	}
-	for database, names := range s.Changed {
-		if err := t.keys.Renew(ctx, s.Keys, database, names); err != nil {
+	for database, changes := range s.Changed {
+		if err := t.keys.Renew(ctx, s.Keys, database, changes); err != nil {
 			return err
 		}
 	}
