@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/cluster/growth"
 	"github.com/quorddb/quord/internal/redis/history"
 	"github.com/quorddb/quord/internal/replica/backlog"
 	"github.com/quorddb/quord/internal/replica/tablet"
@@ -19,7 +20,10 @@ type cutHost struct{ core *Core }
 
 func (h cutHost) PauseBatches(until time.Duration) { h.core.txn.coordinator.Pause(until) }
 func (h cutHost) BetweenBatches() bool             { return h.core.txn.coordinator.Idle() }
-func (h cutHost) InUse() bool                      { return h.core.now.Mono < h.core.usedAt+idleAfter }
+
+func (h cutHost) Load() cut.Load {
+	return cut.Load{Uses: h.core.uses + countLookups(h.core), Busy: h.core.processors.Worker >= growth.MostBusy}
+}
 
 // keepHistory makes the tablets that a node leads follow the setting of history, and trim their changes while they are idle.
 func keepHistory(c *Core) {

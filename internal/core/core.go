@@ -152,6 +152,7 @@ type Core struct {
 	learner learner        // of families
 	usageAt time.Duration  // time of the last call of measureUsage
 	usedAt  time.Duration  // when a client last used the node, or one of its replicas had a new log entry
+	uses    uint64         // counts those commands and writes of entries
 
 	processors    Processors // of this node
 	layoutHeard   uint64     // the highest version for which hearLayout has acted

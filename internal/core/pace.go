@@ -118,6 +118,9 @@ func (m *transfers) readShare(c *Core, o *outgoing) int {
 	return clientsShare
 }
 
+// noteUse counts commands of clients, or writes of log entries.
+func noteUse(c *Core, n int) { c.usedAt, c.uses = c.now.Mono, c.uses+uint64(n) }
+
 // inUse reports whether clients have lately used the node or its replicas, be it only for reads under a lease.
 func inUse(c *Core) bool { return c.now.Mono < max(c.usedAt, c.transfers.readAt)+idleAfter }
 
@@ -127,12 +130,16 @@ func noteReads(c *Core) {
 	if len(m.in)+len(m.out) == 0 {
 		return
 	}
-	lookups := uint64(0)
+	if lookups := countLookups(c); lookups != m.lookups {
+		m.lookups, m.readAt = lookups, c.now.Mono
+	}
+}
+
+// countLookups returns the number of keys that clients have looked up in the node's replicas.
+func countLookups(c *Core) (lookups uint64) {
 	for _, p := range c.tablets {
 		found, missed := p.reads.Lookups().Load()
 		lookups += found + missed
 	}
-	if lookups != m.lookups {
-		m.lookups, m.readAt = lookups, c.now.Mono
-	}
+	return lookups
 }

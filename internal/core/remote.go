@@ -102,7 +102,7 @@ func (c *Core) handleRequest(from ident.NodeID, m *wire.Request, fetched bool) {
 		return
 	}
 	if m.Tablet != System {
-		c.usedAt = c.now.Mono
+		noteUse(c, len(m.Commands))
 	}
 	asker := from
 	if !m.ForwardedFor.IsZero() && c.members.IsMember(from) {

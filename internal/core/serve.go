@@ -9,8 +9,8 @@ import (
 // Submit accepts requests from clients. Each request ends within the request timeout. A write that waits for earlier ones has that time
 // from the latest write that its tablet has completed. The progress of a busy coordinator can renew the timeout, too.
 func (c *Core) Submit(reqs []*request.Request) {
-	if len(reqs) > 0 {
-		c.usedAt = c.now.Mono
+	for _, r := range reqs {
+		noteUse(c, len(r.Commands))
 	}
 	c.router.Together(c.Rules().OneLook, func() { // a leader of an earlier format would let merged reads wait for locks
 		for _, r := range reqs {

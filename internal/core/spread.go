@@ -18,7 +18,7 @@ func (h spreadHost) Read(t uint32, r tablet.Request) request.Outcome {
 	if p == nil || !host(h).Admit(t, r.Commands) {
 		return request.NotLeader
 	}
-	c.usedAt = c.now.Mono
+	noteUse(c, 1)
 	p.usage.requests += uint64(len(r.Commands[0].Args) - 3) // each further key may be the read of another client
 	return routerView(h).Read(t, r)
 }

@@ -84,7 +84,7 @@ func (c *Core) Turn() *Turn {
 	c.dirty = c.dirty[:rest]
 	t.Sync = t.sync || c.groups.Sync || len(t.extra.Log) > 0
 	if slices.ContainsFunc(c.groups.Write.Log, func(op kv.LogOp) bool { return len(op.Append) > 0 }) {
-		c.usedAt = c.now.Mono
+		noteUse(c, 1)
 	}
 	t.Write.Log = append(append(t.Write.Log[:0], t.extra.Log...), c.groups.Write.Log...)
 	t.Write.State = append(t.Write.State[:0], t.extra.State...)

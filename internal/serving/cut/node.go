@@ -17,8 +17,8 @@ type Host interface {
 	// whether none is under way.
 	PauseBatches(until time.Duration)
 	BetweenBatches() bool
-	// InUse reports whether clients have used the node or its replicas recently.
-	InUse() bool
+	// Load returns how much clients use the node and its replicas.
+	Load() Load
 }
 
 // Node is one node's part in backups.

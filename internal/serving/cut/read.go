@@ -84,9 +84,7 @@ func (n *Node) startRead(s *snapshot, at parts.Cursor, pattern []byte, page *wir
 	}, func() {
 		n.readers.here--
 		s.view.release()
-		if n.host.InUse() {
-			n.readers.pace.rest(begun, n.node.Now)
-		}
+		n.readers.pace.rest(begun, n.node.Now, n.host.Load())
 		done(page)
 	})
 }
