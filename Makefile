@@ -149,7 +149,7 @@ stages:
 .PHONY: packages
 packages:
 	@tools/debian-packages.sh redis-server=redis-server redis-cli=redis-tools gcc=gcc gcc=libc6-dev \
-		aria2c=aria2 mktorrent=mktorrent \
+		aria2c=aria2 mktorrent=mktorrent openssl=openssl \
 		/usr/sbin/haproxy=haproxy node=nodejs npm=npm sidekiq=ruby-sidekiq /usr/lib/python3/dist-packages/redis=python3-redis \
 		$(foreach p,celery rq limits django-redis channels-redis,/usr/lib/python3/dist-packages/$(subst -,_,$p)=python3-$p)
 

@@ -146,6 +146,9 @@ func (a *app) runDev(ctx context.Context, d devRing, asJSON bool) (err error) {
 	if err := d.validate(); err != nil {
 		return err
 	}
+	if a.variable("QUORD_PASSWORD") != "" {
+		fmt.Fprintln(a.err, "quord: warning: dev ignores QUORD_PASSWORD, so every program on this machine can use its nodes. CONFIG SET requirepass gives them a password")
+	}
 	binary, err := os.Executable()
 	if err != nil {
 		return fmt.Errorf("find this binary: %w", err)

@@ -1,4 +1,4 @@
-// Package readme runs the commands of README.md, so that a reader gets the output that the page shows. Every fenced
+// Package readme runs the commands of README.md and of some guides, so that a reader gets the output that the page shows. Every fenced
 // block marked "console" is a shell session, in the order of the page.
 //
 //	$ redis-cli -p 7001 set greeting hello

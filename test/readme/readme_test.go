@@ -2,6 +2,7 @@ package readme
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -53,13 +54,29 @@ func TestMatch(t *testing.T) {
 }
 
 // A new user follows the page in the first five minutes, so its output must be right.
-func TestReadme(t *testing.T) {
+func TestReadme(t *testing.T) { follow(t, "README.md", "") }
+
+func TestRecipes(t *testing.T) { follow(t, "doc/recipes.md", t.TempDir()) }
+
+// The guides export QUORD_PASSWORD, so a reader may believe that it protects the nodes of a trial.
+func TestDevSaysThatItHasNoPassword(t *testing.T) {
 	short.Skip(t, short.Program)
+	t.Parallel()
+	newShell(t, t.TempDir()).background(t, Command{Text: "env QUORD_PASSWORD=secret make run --nodes 1 --replicas 1", Want: []string{
+		"quord: warning: dev ignores QUORD_PASSWORD, so every program on this machine can use its nodes. CONFIG SET requirepass gives them a password",
+		"...", "NODE REDIS REDIS CLUSTER METRICS PID DATA",
+	}})
+}
+
+// follow runs the commands of a page in a directory, or else in the root of the repository.
+func follow(t *testing.T, page, dir string) {
+	short.Skip(t, short.Program)
+	t.Parallel()
 	root, err := cluster.Root()
 	if err != nil {
 		t.Fatal(err)
 	}
-	document, err := os.ReadFile(filepath.Join(root, "README.md"))
+	document, err := os.ReadFile(filepath.Join(root, page))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -68,13 +85,13 @@ func TestReadme(t *testing.T) {
 		t.Fatal(err)
 	}
 	if len(commands) == 0 {
-		t.Fatal("README.md shows no command")
+		t.Fatalf("%s shows no command", page)
 	}
-	sh := newShell(t, root)
+	sh := newShell(t, cmp.Or(dir, root))
 	for _, c := range commands {
 		switch {
 		case c.Skip:
-			t.Logf("README.md:%d is shown and not run: %s", c.Line, c.Text)
+			t.Logf("line %d is shown and not run: %s", c.Line, c.Text)
 		case c.Background:
 			sh.background(t, c)
 		default:
@@ -98,7 +115,7 @@ type shell struct {
 	words []string // pairs of a text in the page's commands and its replacement
 }
 
-func newShell(t *testing.T, root string) *shell {
+func newShell(t *testing.T, dir string) *shell {
 	t.Helper()
 	binary, err := cluster.Binary()
 	if err != nil {
@@ -129,7 +146,7 @@ func newShell(t *testing.T, root string) *shell {
 	path := bin + string(os.PathListSeparator) + os.Getenv("PATH")
 	// A node refuses the variables of the tests, such as QUORD_BINARY, as unknown settings.
 	env := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "QUORD_") })
-	return &shell{dir: root, env: append(env, "PATH="+path, "TMPDIR="+t.TempDir()), words: words}
+	return &shell{dir: dir, env: append(env, "PATH="+path, "TMPDIR="+t.TempDir()), words: words}
 }
 
 func (s *shell) command(ctx context.Context, text string) *exec.Cmd {
@@ -147,8 +164,9 @@ func (s *shell) run(t *testing.T, c Command) []string {
 	defer cancel()
 	out, err := s.command(ctx, c.Text).CombinedOutput()
 	var exit *exec.ExitError
-	if err != nil && !errors.As(err, &exit) {
-		t.Fatalf("README.md:%d: $ %s: %v\n%s", c.Line, c.Text, err, out)
+	// A command whose output the page leaves out must at least succeed.
+	if err != nil && (!errors.As(err, &exit) || slices.Equal(c.Want, []string{"..."})) {
+		t.Fatalf("line %d: $ %s: %v\n%s", c.Line, c.Text, err, out)
 	}
 	return strings.Split(strings.TrimRight(string(out), "\n"), "\n")
 }
@@ -162,7 +180,7 @@ func (s *shell) check(t *testing.T, c Command) {
 	got := s.run(t, c)
 	for !Match(c.Want, got) {
 		if !strings.HasPrefix(c.Text, "quord status") || time.Now().After(deadline) {
-			t.Fatalf("README.md:%d: $ %s\nprints\n  %s\nbut the page shows\n  %s", c.Line, c.Text,
+			t.Fatalf("line %d: $ %s\nprints\n  %s\nbut the page shows\n  %s", c.Line, c.Text,
 				strings.Join(got, "\n  "), strings.Join(c.Want, "\n  "))
 		}
 		<-tick.C
@@ -178,7 +196,7 @@ func (s *shell) check(t *testing.T, c Command) {
 func (s *shell) background(t *testing.T, c Command) {
 	t.Helper()
 	// Not t.Context(): it ends before the cleanup, and would kill the command instead of interrupting it.
-	cmd := s.command(context.WithoutCancel(t.Context()), "exec "+c.Text)
+	cmd := s.command(context.WithoutCancel(t.Context()), "exec "+strings.TrimSuffix(c.Text, " &"))
 	out := filepath.Join(t.TempDir(), "background")
 	file, err := os.Create(out)
 	if err != nil {
@@ -198,10 +216,10 @@ func (s *shell) background(t *testing.T, c Command) {
 		select {
 		case err := <-ended:
 			if err != nil {
-				t.Errorf("README.md:%d: $ %s ends with %v after Ctrl-C", c.Line, c.Text, err)
+				t.Errorf("line %d: $ %s ends with %v after Ctrl-C", c.Line, c.Text, err)
 			}
 		case <-time.After(30 * time.Second):
-			t.Errorf("README.md:%d: $ %s does not end after Ctrl-C", c.Line, c.Text)
+			t.Errorf("line %d: $ %s does not end after Ctrl-C", c.Line, c.Text)
 			_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // the process may have ended meanwhile
 		}
 	})
@@ -220,9 +238,9 @@ func (s *shell) background(t *testing.T, c Command) {
 		case <-tick.C:
 		case err := <-ended:
 			ended <- err
-			t.Fatalf("README.md:%d: $ %s has ended: %v\n%s", c.Line, c.Text, err, got)
+			t.Fatalf("line %d: $ %s has ended: %v\n%s", c.Line, c.Text, err, got)
 		case <-deadline:
-			t.Fatalf("README.md:%d: $ %s prints\n%s\nbut the page shows\n%s", c.Line, c.Text, got,
+			t.Fatalf("line %d: $ %s prints\n%s\nbut the page shows\n%s", c.Line, c.Text, got,
 				strings.Join(c.Want, "\n"))
 		}
 	}
