@@ -97,6 +97,8 @@ type Config struct {
 	AccessBytes int
 	// PageBytes is the size of the cache for the pages of collections that change often; 0 means a small one.
 	PageBytes int
+	// DueBytes is the memory in which the leaders hold the keys that expire soon; 0 means a little.
+	DueBytes int64
 	// StringBytes bounds the copies of long strings that are kept for further reads; 0 keeps none. It needs SlowRead.
 	StringBytes int
 	// Indexing bounds the indexes of search. The core sets its Store.
@@ -169,6 +171,7 @@ type Core struct {
 	transfers transfers           // snapshots being sent and received
 	disk      diskSpace           // free disk space
 	pages     pages.Cache         // of all replicas
+	sweeps    sweeps              // of expired keys
 	limit     dataLimit           // CONFIG SET maxmemory
 	loading   bool                // a restore makes programs wait
 	repairs   repairs             // repairs of damaged replicas
@@ -240,6 +243,7 @@ func New(cfg Config, now Now) (*Core, error) {
 	c.local.Store, c.local.MaxValue, c.local.Long = cfg.Store, cfg.MaxValue, &c.heavy.Long
 	c.local.Accesses, c.limit.accesses.Bytes = &c.limit.accesses, cfg.AccessBytes
 	c.pages.Bytes = cmp.Or(cfg.PageBytes, 256<<10)
+	c.sweeps.memory.Bytes = cmp.Or(cfg.DueBytes, 16<<10)
 	c.local.Strings.Bytes = cfg.StringBytes
 	c.transfers.init(c)
 	err := recovery.RefuseInterrupted(cfg.Store)

@@ -166,7 +166,7 @@ func (c *Core) checkLimit() request.Outcome {
 // have any.
 func (c *Core) sweepSoon() (expired bool) {
 	for _, p := range c.tablets {
-		if p.led && p.group.HasExpired(c.now.Mono) {
+		if p.led && p.group.AskForRoom(c.now.Mono) {
 			c.ticks.set(p, min(p.tickAt, c.now.Mono+tablet.SweepAgain))
 			expired = true
 		}

@@ -98,3 +98,9 @@ func Reopen(c *Core, id uint32) {
 func (c *Core) Builds(id ident.NodeID) (builds, mayBuild bool) {
 	return c.census.Builds(id), c.census.MayBuild(id)
 }
+
+// DueBytes returns the memory that the queues of the keys that expire soon take.
+func (c *Core) DueBytes() int64 { return c.sweeps.memory.Used() }
+
+// StopReplica takes the replica of a tablet out of service.
+func (c *Core) StopReplica(t uint32) { c.stopReplica(c.tablet(t)) }

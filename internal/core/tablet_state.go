@@ -101,7 +101,7 @@ func (c *Core) groupConfig(t uint32) tablet.Config {
 	}
 	return tablet.Config{
 		Tablet: t, Node: c.self, Store: c.store, Machine: c.machine(t), Random: c.rand, MaxValue: c.cfg.MaxValue, Long: &c.heavy.Long,
-		Timing: c.cfg.Tablet, Links: c.members.Links(), Lookups: lookups, Accesses: &c.limit.accesses, Pages: &c.pages, Sharing: c.sharing, Fetcher: &c.fetches,
+		Timing: c.cfg.Tablet, Links: c.members.Links(), Lookups: lookups, Accesses: &c.limit.accesses, Pages: &c.pages, DueKeys: &c.sweeps.memory, Sharing: c.sharing, Fetcher: &c.fetches,
 		Preferred: func(n ident.NodeID) bool { return c.members.Registry().InLeaderZone(n) },
 		Changed:   func(change statemachine.Change) { c.noteChange(t, change) }, Events: &c.notices.Wanted,
 		Flushed: func(changes []kv.Op) { p.shards.Note(changes) },
@@ -227,6 +227,7 @@ func (c *Core) stopReplica(p *tabletState) {
 		return
 	}
 	p.group.Abandon()
+	p.group.ForgetExpiries()
 	c.copies.Abandon(&p.held)
 	p.shards.Stop()
 	p.group, p.led, p.shards = nil, false, nil

@@ -3,11 +3,9 @@ package core
 import (
 	"cmp"
 	"container/heap"
-	"errors"
 	"time"
 
 	"github.com/quorddb/quord/internal/replica/tablet"
-	"github.com/quorddb/quord/internal/storage/kv"
 )
 
 // tickQueue is a heap of tablets by the time of their group's next tick. A quiescent group has no tick, so an idle node
@@ -86,13 +84,9 @@ func (c *Core) tickGroup(p *tabletState) {
 			next = min(next, g.RefreshRecorded(c.now.Mono))
 		}
 		more, err := g.Sweep(c.now.Mono)
-		if errors.Is(err, kv.ErrCorrupt) {
-			g.NoteCorruption(err)
-		} else if err != nil {
-			c.fail(err)
+		if c.endSweep(p, err); c.fatal != nil {
 			return
 		}
-		c.noteCorruption(p)
 		next = min(next, g.SweepAt(c.now.Mono))
 		if more {
 			next = c.now.Mono + tablet.SweepAgain

@@ -18,6 +18,7 @@ type cacheShares struct {
 	pages    int64 // the pages of collections that change often
 	strings  int64 // the copies of long strings that were read
 	accesses int64 // the table for the policies LRU and LFU, while one is set
+	due      int64 // the keys that expire soon, in the tablets that the node leads
 	// journal and changes are the sizes of the journal and of the changes in memory that trigger a checkpoint. Writes wait at three times
 	// as much. Larger checkpoints mean fewer compactions.
 	journal, changes int64
@@ -39,7 +40,7 @@ const (
 
 func sharesOf(memory config.Size) cacheShares {
 	m := int64(memory)
-	return cacheShares{blocks: m/4 - m/32, strings: m / 32, memTable: maxMemTableBytes, values: m / 4, pages: m / 16, accesses: m / 32, journal: min(m/8, maxJournalBytes), changes: min(m/8, maxChangesBytes)}
+	return cacheShares{blocks: m/4 - m/32, strings: m / 32, memTable: maxMemTableBytes, values: m / 4, pages: m / 16, accesses: m / 32, due: m / 32, journal: min(m/8, maxJournalBytes), changes: min(m/8, maxChangesBytes)}
 }
 
 // cacheMemory returns the memory of which the caches get their shares. It is --memory, unless the machine would have no room left for the

@@ -305,6 +305,7 @@ func (n *Node) coreConfig(pub ed25519.PublicKey, boot uint64) core.Config {
 		Store: n.store, MaxValue: int(n.cfg.MaxValue), RequestTimeout: n.cfg.RequestTimeout, Behind: n.store.Behind, MovesSoon: n.store.CheckpointSoon,
 		Growth: growth, Version: n.build.Version, OutOfMemory: n.outOfMemory.Store, AccessBytes: int(sharesOf(cacheMemory(&n.cfg)).accesses),
 		PageBytes: int(sharesOf(cacheMemory(&n.cfg)).pages), Fits: newHeadroom(&n.cfg, n.store).fits, Withheld: n.store.Withheld, Yield: n.store.Yield, Stopwatch: elapsed,
+		DueBytes: sharesOf(cacheMemory(&n.cfg)).due,
 		Indexing: indexing.Config{Bytes: int64(n.cfg.SearchMemory), Uses: n.searchBytes.Store, Commands: &n.searches},
 	}
 	if _, total, err := n.store.DiskSpace(); err != nil {

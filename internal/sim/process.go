@@ -160,7 +160,7 @@ func (p *Process) ahead() bool { return p.driver.State() == driver.Ahead }
 
 // turns lets the driver go on until it waits.
 func (p *Process) turns() {
-	d := p.driver
+	d, swept := p.driver, false
 	for i, more := 0, true; more && p.m.proc == p && !p.ahead(); i++ {
 		switch {
 		case i == maxTurns:
@@ -171,6 +171,9 @@ func (p *Process) turns() {
 			more = false
 		case d.ReleasesWrites() && !d.HasWork():
 			d.Submit(nil)
+		case !swept && d.State() == driver.Ready && !d.HasWork() && p.core.Overdue(): // once, because turns take no time here
+			p.core.CatchUp()
+			swept = true
 		default:
 			more = d.HasWork()
 			p.check(d.Step())

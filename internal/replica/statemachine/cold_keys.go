@@ -12,6 +12,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/hint"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/due"
 	"github.com/quorddb/quord/internal/replica/txn"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
@@ -248,26 +249,42 @@ func (k *ColdKeys) addStep(c *request.Command) {
 
 // AddExpired adds the keys that FindExpired will read if it is called with these arguments.
 func (k *ColdKeys) AddExpired(r *ReadContext, s *ExpirySchedule, limit int) {
-	k.addSearch(r, s, func(r *ReadContext, s *ExpirySchedule) (KeyList, error) {
-		return k.data.findExpired(r, s, limit, k.AddStored)
+	share := s.queueShare(r.Time, limit)
+	s.queue.Peek(r.Time, func(e due.Entry) bool {
+		if !s.isLeftToSearch(e) {
+			k.key = record.AppendKey(k.key[:0], e.Database, e.Slot, e.Key)
+			k.AddStored(k.key)
+			limit--
+		}
+		share--
+		return share > 0
+	})
+	if s.next > r.Time {
+		return
+	}
+	k.addSearch(r, s, func(r *ReadContext, s *ExpirySchedule) {
+		s.begin(k.data)
+		f := k.data.newExpirySearch(r, s, limit)
+		f.unread = k.AddStored
+		_ = f.searchSlots() // the real search reports errors
 	})
 }
 
 // AddSoonest is like AddExpired for FindSoonest.
 func (k *ColdKeys) AddSoonest(r *ReadContext, s *ExpirySchedule, limit int) {
-	k.addSearch(r, s, func(r *ReadContext, s *ExpirySchedule) (KeyList, error) {
-		return k.data.findSoonest(r, s, limit, math.MaxInt, k.AddStored)
+	s.SuspendQueue(r.Time)
+	k.addSearch(r, s, func(r *ReadContext, s *ExpirySchedule) {
+		_, _ = k.data.findSoonest(r, s, limit, math.MaxInt, k.AddStored) // the real search reports errors
 	})
 }
 
 // addSearch lets Fetch search the index of expiries, with copies of the context and the schedule.
-func (k *ColdKeys) addSearch(r *ReadContext, s *ExpirySchedule, find func(*ReadContext, *ExpirySchedule) (KeyList, error)) {
-	sizes, schedule := *r.Sizes, *s
-	schedule.times = slices.Clone(s.times)
+func (k *ColdKeys) addSearch(r *ReadContext, s *ExpirySchedule, find func(*ReadContext, *ExpirySchedule)) {
+	sizes, schedule := *r.Sizes, s.copyForSearch()
 	context := ReadContext{Time: r.Time, Seed: r.Seed, Sizes: &sizes}
 	k.searches = append(k.searches, func(state kv.Reader) {
 		context.State = state
-		_, _ = find(&context, &schedule) // the real search reports errors
+		find(&context, schedule)
 	})
 }
 

@@ -22,7 +22,8 @@
 //     effect. On the only replica of a tablet, the command is refused instead.
 //   - A hint is merged at most once, unless later writes supersede it (merge.go). Each write to an always-writable key sets stamps.
 //   - Expired keys are deleted by entries only. Until then, commands treat them as absent.
-//   - A key with an expiry has exactly one entry in the expiry index, at that time or earlier (expiry_index.go).
+//   - A key with an expiry has exactly one entry in the expiry index, at that time or earlier (expiry_index.go). The leader knows when
+//     to look at each entry (expiry_schedule.go).
 //   - An entry is evaluated by the rules of the format that the tablet has at its position, whichever version applies it.
 //     From format 2 on, a replica stops at an entry that it does not understand (format.go).
 //   - When a tablet is split, each part of its state belongs to a slot and goes to one half, or is copied to both. Part of

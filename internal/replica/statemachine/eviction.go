@@ -1,6 +1,7 @@
 package statemachine
 
 import (
+	"bytes"
 	"container/heap"
 	"encoding/binary"
 	"math/rand/v2"
@@ -13,6 +14,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/quota"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/due"
 )
 
 // EvictingMachine is a Machine that can delete keys to make room for others.
@@ -31,6 +33,7 @@ func EvictionCommands(keys KeyList, chosen uint64) []request.Command {
 // are some; another call then continues the search.
 func (a *Applier) FindSoonest(r *ReadContext, limit, size int) (KeyList, error) {
 	if d, ok := a.machine.(*Data); ok {
+		a.expiries.SuspendQueue(r.Time)
 		return d.findSoonest(r, &a.expiries, limit, size, nil)
 	}
 	return nil, nil
@@ -88,8 +91,9 @@ func (v *writeView) evict(key []byte, chosen uint64) bool {
 	return true
 }
 
-// findSoonest returns the keys that expire soonest. unread is like that of findExpired.
+// findSoonest returns the keys that expire soonest. The queue of s must be suspended. unread is that of expirySearch.
 func (d *Data) findSoonest(r *ReadContext, s *ExpirySchedule, limit, size int, unread func(stored []byte)) (KeyList, error) {
+	s.begin(d)
 	next := slotQueue{at: slices.Clone(s.times)}
 	for i, at := range s.times {
 		if at != unknownExpiry && at != noExpiry {
@@ -98,12 +102,11 @@ func (d *Data) findSoonest(r *ReadContext, s *ExpirySchedule, limit, size int, u
 	}
 	heap.Init(&next)
 	f := d.newExpirySearch(r, s, limit)
-	f.whole, f.readable, f.unread = true, size, unread
+	f.readable, f.unread = size, unread
 	f.budget += 4 * limit // after the last eviction, the bounds of its slots are too low
 	for f.found < limit && f.budget > 0 && len(next.slots) > 0 {
 		i := next.slots[0]
-		f.until = next.second()
-		beyond, err := f.visit(i)
+		beyond, err := f.collectWhole(i, next.second())
 		if err != nil {
 			return nil, err
 		}
@@ -116,13 +119,40 @@ func (d *Data) findSoonest(r *ReadContext, s *ExpirySchedule, limit, size int, u
 	}
 	if f.found == 0 && len(next.slots) > 0 {
 		// The keys read so far are all hashes with fields that expire. The next call would read them again.
-		f.until, f.limit, f.readable = noExpiry-1, limit, size
-		if _, err := f.visit(next.slots[rand.New(rand.NewPCG(r.Seed, 0)).IntN(len(next.slots))]); err != nil {
+		f.limit, f.readable = limit, size
+		if _, err := f.collectWhole(next.slots[rand.New(rand.NewPCG(r.Seed, 0)).IntN(len(next.slots))], noExpiry); err != nil {
 			return nil, err
 		}
 	}
 	s.updateNext()
 	return f.keys, nil
+}
+
+// collectWhole collects the keys of the slot at index i that expire as a whole, up to a time. It returns when the first key expires that it
+// has not read.
+func (f *expirySearch) collectWhole(i int, until int64) (beyond int64, err error) {
+	next := int64(noExpiry)
+	beyond, err = f.scan(i, func(e due.Entry) (bool, error) {
+		if e.At > until || f.found >= f.limit {
+			return false, nil
+		}
+		state, err := f.check(e)
+		if state.valid {
+			next = min(next, e.At) // until the key is deleted
+		}
+		if state.valid && !state.parts {
+			e.Key = bytes.Clone(e.Key)
+			f.collect(e)
+		}
+		if f.readable <= 0 {
+			f.end()
+		}
+		return true, err
+	})
+	if err == nil {
+		f.s.times[i] = min(next, beyond)
+	}
+	return beyond, err
 }
 
 // slotQueue is a heap of slots, as indices of an ExpirySchedule, by the time at which their next key expires.

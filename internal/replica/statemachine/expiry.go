@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/due"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
@@ -14,15 +15,25 @@ import (
 // and its arguments are keys.
 type KeyList []request.Command
 
-// add adds a key, unless it was the last one: a read of a hash finds the same key expired for each of its expired fields.
+// add adds a copy of a key, unless it was the last one: a read of a hash finds the same key expired for each of its expired fields.
 func (e *KeyList) add(db record.Database, key []byte) {
+	if last := e.addShared(db, key); last != nil {
+		*last = bytes.Clone(key)
+	}
+}
+
+// addShared is like add without the copy. It returns the place of the key in the list, or nil if it has not added it.
+func (e *KeyList) addShared(db record.Database, key []byte) *[]byte {
 	if n := len(*e); n == 0 || (*e)[n-1].Database != uint8(db) {
 		*e = append(*e, request.Command{Database: uint8(db)})
 	}
 	c := &(*e)[len(*e)-1]
-	if n := len(c.Args); n == 0 || !bytes.Equal(c.Args[n-1], key) {
-		c.Args = append(c.Args, bytes.Clone(key))
+	n := len(c.Args)
+	if n > 0 && bytes.Equal(c.Args[n-1], key) {
+		return nil
 	}
+	c.Args = append(c.Args, key)
+	return &c.Args[n]
 }
 
 // maxListedBytes is the size of the keys at which a search ends, so that their entry fits into a message.
@@ -36,108 +47,33 @@ func (e KeyList) Len() (n int) {
 	return n
 }
 
-// ExpirySchedule tells for each slot of a tablet when its next key expires, so that a leader reads only the slots with
-// expired keys. It is not part of the replicated state: a replica that becomes the leader reads it from the expiry index,
-// some slots at a time.
-type ExpirySchedule struct {
-	// times holds a lower bound of the earliest expiry for each slot, from the machine's first slot on: milliseconds of
-	// tablet time, unknownExpiry or noExpiry. If it is nil, all are unknown.
-	times []int64
-	next  int64 // a lower bound for all slots
-	from  int   // index of the slot at which FindExpired continues
-	added int   // see Added
-	// onlyEarlyAt is the time of the latest search that has found keys, if all their entries were early; otherwise 0.
-	onlyEarlyAt int64
-}
-
 const (
-	unknownExpiry = 0
-	noExpiry      = math.MaxInt64
+	// scanBudget is the number of range reads that one call of FindExpired makes, approximately, if no expiries were added.
+	scanBudget = 256
+	// readAhead is the number of entries that one range read adds to the queue at most. More would save little.
+	readAhead = 32
 )
-
-// Next returns a lower bound for the earliest expiry in the tablet. ok is false if no key expires.
-func (s *ExpirySchedule) Next() (at int64, ok bool) { return s.next, s.next != noExpiry }
-
-// earlyTrust is for how many milliseconds a search that has found only early entries speaks for the next ones.
-const earlyTrust = 1000
-
-// MayHaveExpired reports whether keys may have expired at a time. While keys are renewed, some early entry is due at almost any moment. So
-// the result is false if the latest search has just found nothing else.
-func (s *ExpirySchedule) MayHaveExpired(now int64) bool {
-	return s.next <= now && (s.onlyEarlyAt == 0 || now-s.onlyEarlyAt > earlyTrust)
-}
-
-// Forget makes all times unknown.
-func (s *ExpirySchedule) Forget() {
-	if s != nil {
-		*s = ExpirySchedule{}
-	}
-}
-
-// Clear notes that no key of the tablet expires.
-func (s *ExpirySchedule) Clear() { *s = ExpirySchedule{next: noExpiry} }
-
-// add notes that a key in the slot at index i expires at a time.
-func (s *ExpirySchedule) add(i int, at int64) {
-	if s == nil {
-		return
-	}
-	if s.times != nil && at < s.times[i] {
-		s.times[i] = at
-	}
-	s.next = min(s.next, at)
-	s.added++
-}
-
-// Added returns how many expiries the entries have set since the last call of FindExpired.
-func (s *ExpirySchedule) Added() int { return s.added }
-
-// scanBudget is the number of range reads that one call of FindExpired makes, approximately, if no expiries were added.
-const scanBudget = 256
 
 // FindExpired implements Machine.
 func (d *Data) FindExpired(r *ReadContext, s *ExpirySchedule, limit int) (KeyList, error) {
-	return d.findExpired(r, s, limit, nil)
-}
-
-// findExpired is FindExpired. If unread is not nil, it gets the stored keys of the records instead, and all count as expired.
-func (d *Data) findExpired(r *ReadContext, s *ExpirySchedule, limit int, unread func(stored []byte)) (keys KeyList, err error) {
-	if s.times == nil {
-		s.times = make([]int64, int(d.last-d.first)+1)
-	}
+	s.begin(d)
 	f := d.newExpirySearch(r, s, limit)
-	f.unread = unread
-	f.budget, s.added = f.budget+2*min(s.added, limit), 0 // a slot is read once more after its keys were deleted
-	for n := 0; n < len(s.times) && f.found < limit && f.budget > 0 && err == nil; n++ {
-		i := s.from
-		s.from = (i + 1) % len(s.times)
-		switch {
-		case s.times[i] == unknownExpiry:
-			err = f.skipEmpty(i)
-			if err == nil && s.times[i] == unknownExpiry {
-				_, err = f.visit(i)
-			}
-		case s.times[i] <= r.Time:
-			_, err = f.visit(i)
-		}
+	err := f.returnTaken()
+	if err == nil {
+		err = f.takeQueued()
+	}
+	if err == nil {
+		err = f.searchSlots()
 	}
 	if f.found > f.early {
 		s.onlyEarlyAt = 0
 	} else if f.found > 0 {
 		s.onlyEarlyAt = r.Time
 	}
-	s.updateNext()
 	return f.keys, err
 }
 
-func (s *ExpirySchedule) updateNext() {
-	s.next = noExpiry
-	for _, at := range s.times {
-		s.next = min(s.next, at)
-	}
-}
-
-// expirySearch is one call of FindExpired.
+// expirySearch is one call of FindExpired or FindSoonest.
 type expirySearch struct {
 	data      *Data
 	r         *ReadContext
@@ -149,23 +85,113 @@ type expirySearch struct {
 	early     int // valid entries whose keys are not due yet
 	bytes     int // of the keys found
 	keys      KeyList
-	// until is the latest expiry of the wanted keys. whole excludes hashes of which only fields expire.
-	until int64
-	whole bool
 	// readable is how many more bytes of records it may read.
 	readable int
-	unread   func(stored []byte) // see findExpired
+	// If unread is not nil, it gets the stored keys of the records, which are then not read. All entries count as valid.
+	unread func(stored []byte)
+	stored []byte // scratch
+	ahead  lookahead
 }
 
-// newExpirySearch returns a search for at most limit expired keys.
+// newExpirySearch returns a search for at most limit keys.
 func (d *Data) newExpirySearch(r *ReadContext, s *ExpirySchedule, limit int) expirySearch {
-	f := expirySearch{data: d, r: r, s: s, limit: limit, budget: scanBudget, until: r.Time, readable: math.MaxInt}
+	f := expirySearch{data: d, r: r, s: s, limit: limit, budget: scanBudget, readable: math.MaxInt}
 	for db, n := range r.Sizes.Keys {
 		if n > 0 {
 			f.databases = append(f.databases, record.Database(db))
 		}
 	}
 	return f
+}
+
+// returnTaken leaves those of the taken entries to the search that are still in the index. It asks the records, so the reason does not
+// matter: a lock, the bounds of a log entry, further fields of a hash, damage, or a proposal that was refused.
+func (f *expirySearch) returnTaken() error {
+	s, returned := f.s, 0
+	for i, e := range s.taken {
+		f.prefetch(s.taken, i)
+		state, err := f.check(e)
+		if err != nil {
+			return err
+		}
+		if state.valid {
+			s.leaveToSearch(e)
+			returned++
+		}
+	}
+	s.taken, s.stalled = nil, returned > 0 && returned == len(s.taken)
+	return nil
+}
+
+// takeQueued collects the keys of the due entries in the queue. Entries that are gone count for the limit too, because each costs a read.
+func (f *expirySearch) takeQueued() error {
+	s, size := f.s, 0
+	var entries []due.Entry
+	for n := s.queueShare(f.r.Time, f.limit); n > 0 && s.queue.Next() <= f.r.Time && size < maxListedBytes; n-- {
+		if e := s.queue.Pop(); !s.isLeftToSearch(e) {
+			entries, size = append(entries, e), size+len(e.Key)
+		}
+	}
+	s.taken = make([]due.Entry, 0, len(entries))
+	for i, e := range entries {
+		f.prefetch(entries, i)
+		if err := f.takeValid(e); err != nil {
+			for _, e := range entries[i:] {
+				s.leaveToSearch(e)
+			}
+			return err
+		}
+	}
+	f.limit -= len(entries) - f.found
+	return nil
+}
+
+// takeValid collects the key of a due entry if that is valid. It keeps e.Key.
+func (f *expirySearch) takeValid(e due.Entry) error {
+	state, err := f.check(e)
+	if err != nil || !state.valid {
+		return err
+	}
+	f.s.take(e)
+	f.collect(e)
+	f.early += int(one(state.early))
+	return nil
+}
+
+// collect adds the key of an entry to the result. It keeps e.Key.
+func (f *expirySearch) collect(e due.Entry) {
+	f.keys.addShared(e.Database, e.Key)
+	f.found++
+	if f.bytes += len(e.Key); f.bytes >= maxListedBytes {
+		f.end()
+	}
+}
+
+// end ends the search.
+func (f *expirySearch) end() { f.limit, f.budget = f.found, 0 }
+
+// searchSlots collects the keys of the due entries that are not in the queue. It continues at the slot after that of the last search.
+func (f *expirySearch) searchSlots() (err error) {
+	s := f.s
+	added := s.added
+	if s.added = 0; s.next > f.r.Time {
+		return nil
+	}
+	f.budget += min(added, f.limit-f.found)
+	for n := 0; n < len(s.times) && f.found < f.limit && f.budget > 0 && err == nil; n++ {
+		i := s.from
+		if s.from++; s.from == len(s.times) {
+			s.from = 0
+		}
+		if s.times[i] == unknownExpiry {
+			err = f.skipEmpty(i)
+		}
+		if err == nil && s.times[i] <= f.r.Time {
+			err = f.searchSlot(i)
+		}
+	}
+	s.updateNext()
+	return err
 }
 
 // skipEmpty finds the first slot from index i on with an expiry, and notes that the slots before it have none.
@@ -190,77 +216,95 @@ func (f *expirySearch) skipEmpty(i int) error {
 	return nil
 }
 
-// visit collects the wanted keys of the slot at index i, and notes when its next key expires. It returns when the first
-// key expires that it has not read.
-func (f *expirySearch) visit(i int) (beyond int64, err error) {
-	next := int64(noExpiry)
+// searchSlot collects the keys of the due entries in the slot at index i, and adds the next entries to the queue. It adds none while the
+// queue may have some of them already.
+func (f *expirySearch) searchSlot(i int) error {
+	s, now, ahead := f.s, f.r.Time, 0
+	if s.queued != nil && s.queued[i] <= now {
+		ahead = readAhead
+	}
+	beyond, err := f.scan(i, func(e due.Entry) (bool, error) {
+		if e.At > now {
+			ahead--
+			return ahead >= 0 && s.enqueue(e, now), nil
+		}
+		if f.found >= f.limit {
+			return false, nil
+		}
+		e.Key = bytes.Clone(e.Key)
+		return true, f.takeValid(e)
+	})
+	if err == nil {
+		s.times[i] = beyond
+	}
+	return err
+}
+
+// scan offers the entries that are left to the search in the slot at index i, for each database until accept refuses one. It returns the time
+// of the earliest entry that was refused. The key of an entry is valid only during the call.
+func (f *expirySearch) scan(i int, accept func(due.Entry) (bool, error)) (beyond int64, err error) {
+	slot := f.data.first + uint16(i)
 	beyond = noExpiry
 	for _, db := range f.databases {
-		at := f.data.first + uint16(i)
-		_, upper := record.Range(record.Expiry, db, at, at)
-		lower := record.AppendExpiry(nil, db, at, f.s.times[i], nil) // the store would take time to pass the deleted ones before it
+		_, upper := record.Range(record.Expiry, db, slot, slot)
+		lower := record.AppendExpiry(nil, db, slot, f.s.times[i], nil) // the store would take time to pass the deleted ones before it
 		f.budget--
 		var bad error
-		err := f.r.State.Scan(lower, upper, func(stored, _ []byte) bool {
-			var at int64
-			var key []byte
-			at, key, bad = record.ParseExpiry(stored)
-			if bad != nil {
+		err := f.r.State.Scan(lower, upper, func(stored, _ []byte) (accepted bool) {
+			e := due.Entry{Database: db, Slot: slot}
+			if e.At, e.Key, bad = record.ParseExpiry(stored); bad != nil {
 				return false
 			}
-			if at > f.until || f.found >= f.limit {
-				beyond = min(beyond, at)
-				return false
+			if accepted, bad = accept(e); !accepted {
+				beyond = min(beyond, e.At)
 			}
-			var valid, parts bool
-			valid, parts, bad = f.validExpiry(db, record.SlotOf(stored), key, at)
-			if valid {
-				next = min(next, at) // until the key is deleted
-			}
-			if valid && !(parts && f.whole) {
-				f.keys.add(db, key)
-				f.found++
-				if f.bytes += len(key); f.bytes >= maxListedBytes {
-					f.limit, f.budget = f.found, 0
-				}
-			}
-			if f.readable <= 0 {
-				f.limit, f.budget = f.found, 0
-			}
-			return bad == nil
+			return accepted && bad == nil
 		})
 		if err = errors.Join(err, bad); err != nil {
 			return 0, err
 		}
 	}
-	f.s.times[i] = min(next, beyond)
 	return beyond, nil
 }
 
-// validExpiry reports whether an entry of the expiry index is valid, and whether only parts of the key expire first.
-// An entry is stale if a damaged record was replaced or deleted without being read. Damage to the record is noted in f.r.
-func (f *expirySearch) validExpiry(db record.Database, s uint16, key []byte, at int64) (valid, parts bool, err error) {
-	r, stored := f.r, record.AppendKey(nil, db, s, key)
+// entryState compares an entry of the expiry index with the record of its key.
+type entryState struct {
+	// valid is set if the record names the entry, or is damaged. The index keeps a stale entry if a damaged record was replaced or deleted
+	// without being read.
+	valid bool
+	early bool // the key is not due yet
+	parts bool // only parts of the key expire first
+}
+
+// check reads the record of an entry. Damage to the record is noted in f.r.
+func (f *expirySearch) check(e due.Entry) (entryState, error) {
+	f.stored = record.AppendKey(f.stored[:0], e.Database, e.Slot, e.Key)
 	if f.unread != nil {
-		f.unread(stored)
-		return true, false, nil
+		f.unread(f.stored)
+		return entryState{valid: true}, nil
 	}
-	b, err := r.State.Get(stored)
+	b, err := f.r.State.Get(f.stored)
 	f.readable -= len(b)
 	if errors.Is(err, kv.ErrNotFound) {
-		return false, false, nil
+		return entryState{}, nil
 	}
-	var rec record.Record
+	var r record.Record
 	if err == nil {
-		rec, err = record.Decode(stored, b)
+		r, err = record.Decode(f.stored, b)
 	}
 	if errors.Is(err, kv.ErrCorrupt) {
-		r.Corruption = err
-		return true, false, nil
+		f.r.Corruption = err
+		return entryState{valid: true}, nil
 	}
-	valid = rec.IndexedAt() == at
-	if valid && rec.DueAt() > r.Time {
-		f.early++
-	}
-	return valid, rec.ExpireAt != rec.DueAt(), err
+	return entryState{valid: r.IndexedAt() == e.At, early: r.DueAt() > f.r.Time, parts: r.ExpireAt != r.DueAt()}, err
+}
+
+// prefetch tells the store of the records that check will read. It is called before each entry of a list, with its position.
+func (f *expirySearch) prefetch(entries []due.Entry, at int) {
+	f.ahead.tell(f.r.State, len(entries), at, func(stored []byte, i int) []byte {
+		if e := &entries[i]; len(e.Key) <= maxPrefetchedKey {
+			return record.AppendKey(stored, e.Database, e.Slot, e.Key)
+		}
+		return stored
+	})
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/replica/due"
 )
 
 // A key that expires, or whose fields do, has exactly one entry in the expiry index. From format.PostponedExpiries on, the entry may be
@@ -24,12 +25,12 @@ func (v *writeView) updateIndex(key []byte, old, r *record.Record) {
 	case before > v.m.Time && due > before && r.Size() <= maxEarlyBytes && v.Format().Has(format.PostponedExpiries):
 		r.Indexed = before
 		if due != old.DueAt() { // the sweeps must keep up with the moves, too
-			v.m.Expiries.add(int(record.SlotOf(v.key)-v.data.first), due)
+			v.m.Expiries.countExpiry()
 		}
 	default:
 		v.moveInIndex(key, before, due)
 		if due != 0 {
-			v.m.Expiries.add(int(record.SlotOf(v.key)-v.data.first), due)
+			v.m.Expiries.countExpiry()
 		}
 	}
 }
@@ -37,11 +38,21 @@ func (v *writeView) updateIndex(key []byte, old, r *record.Record) {
 // moveInIndex moves the entry of a key from one time to another; 0 stands for no entry. The stored key is in v.key.
 func (v *writeView) moveInIndex(key []byte, from, to int64) {
 	if from != 0 {
-		v.m.Tx.Delete(record.AppendExpiry(nil, v.db, record.SlotOf(v.key), from, key))
+		e := due.Entry{At: from, Database: v.db, Slot: record.SlotOf(v.key), Key: key}
+		v.m.Tx.Delete(indexKey(e))
+		v.m.Expiries.noteRemoved(e, v.m.Time)
 	}
 	if to != 0 {
-		v.m.Tx.setNew(record.AppendExpiry(nil, v.db, record.SlotOf(v.key), to, key), nil, true)
+		e := due.Entry{At: to, Database: v.db, Slot: record.SlotOf(v.key), Key: key}
+		v.m.Tx.setNew(indexKey(e), nil, true)
+		v.m.Expiries.noteNew(e, v.m.Time)
 	}
+}
+
+// indexKey returns the stored key of an entry.
+func indexKey(e due.Entry) []byte {
+	const fixed = 1 + 2 + 8
+	return record.AppendExpiry(make([]byte, 0, fixed+len(e.Key)), e.Database, e.Slot, e.At, e.Key)
 }
 
 // settleIndex moves the entry of a key to its true time, if it is early. r is the record that was looked up last. This is no change of the

@@ -28,7 +28,7 @@ func (p *part) sweep(t rapid.TB, now int64) (n int) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		n += p.apply(Entry{Kind: Expiry, Time: now, Commands: keys}).Expired
+		n += p.apply(Entry{Kind: Expiry, Time: now, TimeSets: p.state.TimeSets, Commands: keys}).Expired
 		p.flush()
 	}
 }

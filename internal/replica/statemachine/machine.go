@@ -33,6 +33,7 @@ type Machine interface {
 	// send the replies until a log entry has deleted these keys.
 	Read(r *ReadContext, commands []request.Command, replies [][]byte) (out [][]byte, expired KeyList)
 	// FindExpired returns about limit keys whose entries in the expiry index are due, and updates s. It may stop after a part of the slots.
+	// If the entry of a key stays in the index, a later call returns the key again. The caller must not modify the keys.
 	FindExpired(r *ReadContext, s *ExpirySchedule, limit int) (keys KeyList, err error)
 	// Ranges returns the key ranges of the machine's state, as [lower, upper) pairs.
 	Ranges() [][2][]byte

@@ -63,7 +63,7 @@ func (s *State) excludesStored(key []byte) bool {
 	return !s.slots.Empty() && !s.slots.Contains(record.SlotOf(key))
 }
 
-// ownKeys returns the keys that are still in the tablet.
+// ownKeys returns the keys that are still in the tablet. It does not copy them.
 func (s *State) ownKeys(keys KeyList) KeyList {
 	if s.slots.Empty() {
 		return keys
@@ -73,7 +73,7 @@ func (s *State) ownKeys(keys KeyList) KeyList {
 		database := s.Databases.client(record.Database(c.Database))
 		for _, k := range c.Args {
 			if s.slots.Contains(s.layout.Slot(database, k)) || s.slots.Contains(s.layout.NewSlot(database, k)) {
-				own.add(record.Database(c.Database), k)
+				own.addShared(record.Database(c.Database), k)
 			}
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/eviction"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/due"
 	"github.com/quorddb/quord/internal/storage/kv"
 	"github.com/quorddb/quord/internal/storage/store/memstore"
 	"pgregory.net/rapid"
@@ -29,6 +30,7 @@ type part struct {
 	applier *Applier
 	index   uint64
 	pool    eviction.Pool
+	dueKeys *due.Budget
 }
 
 func newPart(t rapid.TB) *part {
@@ -40,6 +42,8 @@ func newPart(t rapid.TB) *part {
 func (p *part) resume() {
 	p.machine = p.state.MachineFor(p.machine)
 	p.applier = NewApplier(p.tablet, p.machine, p.store, p.state, nil, nil)
+	p.dueKeys = &due.Budget{Bytes: 2 << 10} // for some of the keys
+	p.applier.Expiries().UseBudget(p.dueKeys)
 }
 
 func (p *part) apply(e Entry) Result {

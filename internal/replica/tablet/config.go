@@ -8,11 +8,12 @@ import (
 	"github.com/quorddb/quord/internal/cluster/links"
 	"github.com/quorddb/quord/internal/redis/eviction"
 	"github.com/quorddb/quord/internal/redis/pages"
+	"github.com/quorddb/quord/internal/replica/due"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
-// Config is the configuration of a replica. All fields but Lookups, Sharing, Accesses, Pages, Long, Changed, Flushed, Events, Readers, Fetcher, Preferred, Links and Timing are required.
+// Config is the configuration of a replica. All fields but Lookups, Sharing, Accesses, Pages, DueKeys, Long, Changed, Flushed, Events, Readers, Fetcher, Preferred, Links and Timing are required.
 type Config struct {
 	Tablet uint32
 	Node   ident.NodeID
@@ -31,6 +32,8 @@ type Config struct {
 	Accesses *eviction.Tracker
 	// Pages keeps the pages of collections that change often; it may be nil.
 	Pages *pages.Cache
+	// DueKeys is the memory in which a leader holds the keys that expire soon; it may be nil.
+	DueKeys *due.Budget
 	// Long records the sizes of long values; it may be nil.
 	Long *statemachine.LongValues
 	// Changed is told of changed collections; it may be nil.
@@ -66,6 +69,7 @@ type Config struct {
 func (c *Config) newApplier(s *statemachine.State) *statemachine.Applier {
 	a := statemachine.NewApplier(c.Tablet, c.Machine, c.Store, s, c.Long, c.Changed)
 	a.KeepPages(c.Pages)
+	a.Expiries().UseBudget(c.DueKeys)
 	return a
 }
 

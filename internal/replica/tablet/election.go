@@ -280,12 +280,12 @@ func (g *Group) updateLeadership(now time.Duration, rd *raft.Ready) {
 	leading := soft.RaftState == raft.StateLeader
 	if leading != g.leading {
 		g.handover, g.pace = handover{}, pace{begun: now, commit: g.log.hard.Commit}
+		g.ForgetExpiries()
 	}
 	switch {
 	case leading && !g.leading:
 		g.compare, g.earlier = comparison{}, earlierCommit{g.log.hard.Commit, g.log.hard.Commit, now}
 		g.clock.lead(g.head.state.Time, now)
-		g.applier.Expiries().Forget()
 		g.elect.campaignAt, g.elect.campaigns = 0, 0
 		g.elect.heartbeatAt = now + g.cfg.Timing.Heartbeat
 	case !leading && g.leading:

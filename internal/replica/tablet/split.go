@@ -198,6 +198,7 @@ func (g *Group) finishSplit(l *lane, s *Split) error {
 	g.split.applied++
 	upper := s.head.state.MachineFor(g.cfg.Machine)
 	g.cfg.Machine = g.head.state.MachineFor(g.cfg.Machine)
+	g.ForgetExpiries()
 	g.applier = g.cfg.newApplier(&g.head.state)
 	retired, err := Retired(g.cfg.Store, s.Tablet)
 	if err != nil {

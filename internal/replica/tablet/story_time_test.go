@@ -103,7 +103,7 @@ func TestAReadOfExpiredFieldsWaitsForOneEntry(t *testing.T) {
 
 // If the replicas need long to delete expired data, they have time for other work before the next sweep.
 func TestSlowSweepsRest(t *testing.T) {
-	for _, took := range []time.Duration{SweepAgain, 100 * time.Millisecond, time.Minute} {
+	for _, took := range []time.Duration{quickSweep, 100 * time.Millisecond, time.Minute} {
 		w := grown(t, 1, 1, 1)
 		c, l := w.newClient(0), w.nodes[0]
 		l.tickAt = l.mono() + time.Hour // the test calls Sweep itself
@@ -130,7 +130,7 @@ func TestSlowSweepsRest(t *testing.T) {
 		for ; !sweep(); pause += SweepAgain {
 			now += SweepAgain
 		}
-		if want := min(sweepRest*(took-SweepAgain), maxSweepRest); pause < want || pause > want+SweepAgain {
+		if want := min(sweepRest*(took-quickSweep), maxSweepRest); pause < want || pause > want+SweepAgain {
 			t.Errorf("after a sweep of %v, the next one begins %v later, want %v", took, pause, want)
 		}
 	}
@@ -141,7 +141,7 @@ func TestSweepsOfFetchedKeysFollowEachOther(t *testing.T) {
 	w := grown(t, 1, 1, 1)
 	c, l := w.newClient(0), w.nodes[0]
 	l.tickAt = l.mono() + time.Hour // the test calls Sweep itself
-	for i := range 2 * scatteredSweep {
+	for i := range 2 * busySweep {
 		c.expect("+OK\r\n", "SET", key(fmt.Sprint(i)), "v", "PX", fmt.Sprint(1000+i%2*500))
 	}
 	firstHalf := l.group.clock.Now(l.mono()) + 1000
@@ -163,7 +163,7 @@ func TestASweepOfScatteredKeysCountsAsFull(t *testing.T) {
 	w := grown(t, 1, 1, 1)
 	c, l := w.newClient(0), w.nodes[0]
 	l.tickAt = l.mono() + time.Hour // the test calls Sweep itself
-	for i := range scatteredSweep {
+	for i := range busySweep {
 		c.expect("+OK\r\n", "SET", key(fmt.Sprint(i)), "v", "PX", "1000")
 	}
 	w.pass(2 * time.Second)

@@ -15,35 +15,64 @@ const (
 	sweepLimit    = 256
 	maxSweepScale = 8
 	maxSweep      = 8192
+	// idleSweepScale is the least scale on an idle node. A client that arrives waits for one sweep, so a larger one would delay it.
+	idleSweepScale = 2
 	// SweepAgain is the pause after which Sweep should be called again if it reports more.
-	SweepAgain = 20 * time.Millisecond
-	// After a sweep that took long, the replicas have sweepRest times as long for other work, but at most maxSweepRest. The rest ends when
-	// the writes have set sweepLimit expiries. A sweep of fetched keys has kept no worker waiting, so it needs less.
+	SweepAgain = 5 * time.Millisecond
+	// After a sweep that took longer than quickSweep, the replicas have sweepRest times the excess for other work, but at most maxSweepRest. The
+	// rest ends when the writes have set sweepLimit expiries. A sweep of fetched keys has kept no worker waiting, so it needs less.
+	quickSweep                  = 20 * time.Millisecond
 	sweepRest, fetchedSweepRest = 3, 1
 	maxSweepRest                = time.Second
-	// scatteredSweep is the number of keys from which a sweep counts as full. A search ends early if each slot has few.
-	scatteredSweep = sweepLimit / 8
+	// busySweep is the number of keys from which a sweep counts as full, although it has left none. So the keys of a steady load go in small entries.
+	busySweep = sweepLimit / 8
+	// overdueAfter is how many milliseconds a key has to be due until an idle node sweeps without pauses. With less, a search would find
+	// only one key in each slot.
+	overdueAfter = 1000
 )
 
-// sweep is the last deletion of expired data that this replica has proposed without a read.
+// sweep is the last search for expired data of this replica, and the deletion that it has proposed.
 type sweep struct {
 	entry kv.Position // approximate
 	at    time.Duration
 	cold  bool // its keys were fetched
-	full  bool // there were at least scatteredSweep keys, or sweepLimit new expiries
+	full  bool // it has left due entries, or there were at least busySweep keys, or sweepLimit new expiries
+	// overdue is set if it has left entries that are due for overdueAfter, and the sweeps make progress.
+	overdue bool
 	// underWay is set until Sweep has seen that the entry is applied. The next sweep begins at restedAt or later.
 	underWay bool
 	restedAt time.Duration
-	// fetching is set during the fetch for the next sweep. fetchedAt is the tablet time at which that has begun, or 0.
-	fetching  bool
-	fetchedAt int64
+	// fetching is set during the fetch for the next sweep. fetchedAt is the tablet time at which that has begun, or 0, and fetchedLimit its limit.
+	fetching     bool
+	fetchedAt    int64
+	fetchedLimit int
 }
 
 // Sweep proposes to delete expired keys, if there may be any. more reports that it should be called again after SweepAgain. A new
 // sweep waits until the previous one is applied; otherwise a leader without a majority would propose the same keys
 // for ever.
-func (g *Group) Sweep(now time.Duration) (more bool, err error) {
+func (g *Group) Sweep(now time.Duration) (more bool, err error) { return g.sweep(now, false) }
+
+// Overdue reports whether this replica leads, and its last sweep has left keys that are long due.
+func (g *Group) Overdue() bool { return g.clock.sweep.overdue && g.Serving() }
+
+// MayCatchUp reports whether the tablet is Overdue, and nothing but a pause holds the next sweep up.
+func (g *Group) MayCatchUp(now time.Duration) bool {
 	s := &g.clock.sweep
+	return g.Overdue() && !s.fetching && !g.awaitsSweep() && !g.clock.merges.delaySweep(now)
+}
+
+// CatchUp is like Sweep without the rest after a slow sweep. An idle node calls it whenever MayCatchUp is true.
+func (g *Group) CatchUp(now time.Duration) (more bool, err error) { return g.sweep(now, true) }
+
+// awaitsSweep reports whether the entry of the last sweep has yet to be applied.
+func (g *Group) awaitsSweep() bool {
+	s := &g.clock.sweep
+	return s.underWay && s.entry.Term == g.term && s.entry.Index > g.head.applied.Index
+}
+
+func (g *Group) sweep(now time.Duration, idle bool) (more bool, err error) {
+	s, schedule := &g.clock.sweep, g.applier.Expiries()
 	if !g.Serving() {
 		return false, nil
 	}
@@ -52,69 +81,83 @@ func (g *Group) Sweep(now time.Duration) (more bool, err error) {
 		if s.cold {
 			patience, rest = maxSweepRest, fetchedSweepRest
 		}
-		if s.entry.Index > g.head.applied.Index {
+		if g.awaitsSweep() {
 			return now < s.at+patience, nil
 		}
 		s.underWay = false
-		s.restedAt = now + min(rest*(now-s.at-SweepAgain), maxSweepRest)
+		s.restedAt = now + min(rest*(now-s.at-quickSweep), maxSweepRest)
 		if !s.full && !g.clock.moreExpired {
 			return false, nil
 		}
 	}
-	next, _ := g.applier.Expiries().Next()
-	if next > g.clock.Now(now) {
+	if next, _ := schedule.Next(); next > g.clock.Now(now) {
+		s.overdue = false
 		return false, nil
 	}
-	added := g.applier.Expiries().Added()
-	if now < s.restedAt && added < sweepLimit || g.clock.merges.delaySweep(now) {
+	added := schedule.Added()
+	if !idle && now < s.restedAt && added < sweepLimit || g.clock.merges.delaySweep(now) || s.fetching {
 		return true, nil
 	}
-	r := g.readContext(now)
-	limit := sweepLimit
-	if s.full {
-		scale := int(min(max(g.head.state.Sizes.Bytes.Total(), 0)>>30+1, maxSweepScale))
-		limit = min(scale*sweepLimit+2*added, maxSweep)
-	}
-	cold := s.fetchedAt != 0
-	if g.fetchesForSweep(&r, limit) {
+	r, limit, cold := g.readContext(now), g.sweepSize(idle), s.fetchedAt != 0
+	if cold { // the keys that have expired since are not fetched
+		r.Time, limit = min(r.Time, s.fetchedAt), s.fetchedLimit
+	} else if g.fetchForSweep(&r, limit) {
 		return true, nil
 	}
+	*s = sweep{at: now, cold: cold}
 	keys, err := g.applier.FindExpired(&r, limit)
 	if err == nil && r.Corruption != nil && !g.staysOnlyReplica() {
 		err = r.Corruption // the damage must be repaired first
 	}
-	if err != nil || len(keys) == 0 {
-		return err == nil && added >= sweepLimit, err
+	if err != nil {
+		return false, err
 	}
-	at := g.lastIndex() + 1
-	if g.Expire(now, keys) != request.Accepted {
-		return false, nil
+	if len(keys) > 0 {
+		s.entry = kv.Position{Index: g.lastIndex() + 1, Term: g.term}
+		if g.Expire(now, keys) != request.Accepted {
+			return false, nil
+		}
+		s.underWay = true
 	}
-	full := added >= sweepLimit || keys.Len() >= scatteredSweep
-	*s = sweep{entry: kv.Position{Index: at, Term: g.term}, at: now, cold: cold, full: full, underWay: true}
-	return true, nil
+	s.full = schedule.Untaken() <= r.Time || keys.Len() >= busySweep || added >= sweepLimit
+	s.overdue = schedule.Untaken() <= r.Time-overdueAfter && !schedule.Stalled()
+	return s.full || s.underWay, nil
 }
 
-// fetchesForSweep reports whether a search for expired keys has to wait for a fetch, which it begins if necessary. After the fetch it
-// sets r back to its time, because the keys that have expired since are still cold.
-func (g *Group) fetchesForSweep(r *statemachine.ReadContext, limit int) bool {
-	s := &g.clock.sweep
-	if s.fetching {
-		return true
+// sweepSize returns the number of keys that the next sweep expires at most.
+func (g *Group) sweepSize(idle bool) int {
+	if !g.clock.sweep.full {
+		return sweepLimit
 	}
-	if s.fetchedAt != 0 {
-		r.Time, s.fetchedAt = min(r.Time, s.fetchedAt), 0
+	scale := int(min(max(g.head.state.Sizes.Bytes.Total(), 0)>>30+1, maxSweepScale))
+	if idle {
+		scale = max(scale, idleSweepScale)
+	}
+	return min(scale*sweepLimit+2*g.applier.Expiries().Added(), maxSweep)
+}
+
+// fetchForSweep begins to fetch the cold keys of the next sweep, and reports whether it did.
+func (g *Group) fetchForSweep(r *statemachine.ReadContext, limit int) bool {
+	s, keys := &g.clock.sweep, g.ColdKeys()
+	if keys == nil {
 		return false
 	}
-	if keys := g.ColdKeys(); keys != nil {
-		keys.AddExpired(r, g.applier.Expiries(), limit)
-		at := r.Time
-		s.fetching = g.cfg.Fetcher.Start(g, keys, func() { s.fetching, s.fetchedAt = false, at })
-	}
+	keys.AddExpired(r, g.applier.Expiries(), limit)
+	at := r.Time
+	s.fetching = keys.Len() > 0 && g.cfg.Fetcher.Start(g, keys, func() { s.fetching, s.fetchedAt, s.fetchedLimit = false, at, limit })
 	return s.fetching
 }
 
-// HasExpired reports whether this replica leads, and the tablet may have expired keys that are not deleted yet.
-func (g *Group) HasExpired(now time.Duration) bool {
-	return g.Serving() && g.head.state.Expiring.Total() > 0 && g.applier.Expiries().MayHaveExpired(g.clock.Now(now))
+// AskForRoom tells a replica that a write finds no room. It reports whether the replica leads, and the tablet may have expired keys that are
+// not deleted yet. From then on the leader searches the index, because deleted keys in its queue would promise room again and again.
+func (g *Group) AskForRoom(now time.Duration) (expired bool) {
+	if !g.Serving() || g.head.state.Expiring.Total() == 0 || !g.applier.Expiries().MayHaveExpired(g.clock.Now(now)) {
+		return false
+	}
+	g.applier.Expiries().SuspendQueue(g.clock.Now(now))
+	return true
 }
+
+// ForgetExpiries empties the replica's schedule of expiries. The node must call it before it drops the replica, to get
+// the memory of Config.DueKeys back.
+func (g *Group) ForgetExpiries() { g.applier.Expiries().Forget() }

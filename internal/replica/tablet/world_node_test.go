@@ -12,6 +12,7 @@ import (
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/replica/due"
 	"github.com/quorddb/quord/internal/replica/statemachine"
 	"github.com/quorddb/quord/internal/replica/tabletime"
 	"github.com/quorddb/quord/internal/storage/kv"
@@ -94,7 +95,7 @@ func (n *node) config() Config {
 	return Config{
 		Tablet: n.w.tablet, Node: n.id, Store: n.store, Machine: n.w.machine(),
 		Random: rand.New(rand.NewPCG(n.w.rng.Uint64(), 1)), MaxValue: 64 << 20, Timing: n.w.timing,
-		Readers: func() bool { return n.w.readers[n.at] },
+		Readers: func() bool { return n.w.readers[n.at] }, DueKeys: &due.Budget{Bytes: 4 << 10},
 	}
 }
 
