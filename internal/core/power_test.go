@@ -49,7 +49,7 @@ func openRealOn(t testing.TB, fs vfs.FS, mem *powercut.Disk, rng *rand.Rand) rea
 	t.Helper()
 	s, err := store.Open(store.Config{
 		Dir: "data", FS: fs, MemTableBytes: 128 << 10, CheckpointBytes: 64 << 10, CacheBytes: 1 << 20, ValueCacheBytes: 64 << 10,
-		Hashed: statemachine.IsHashed,
+		Residence: statemachine.Residence,
 	})
 	if err != nil {
 		t.Fatalf("the store does not open after a power cut: %v", err)

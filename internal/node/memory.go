@@ -4,6 +4,7 @@ import (
 	"github.com/quorddb/quord/internal/node/config"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/replica/statemachine"
+	"github.com/quorddb/quord/internal/storage/residence"
 	"github.com/quorddb/quord/internal/storage/store"
 )
 
@@ -56,12 +57,12 @@ func cacheMemory(cfg *config.Serve) config.Size {
 // leastForResidents is the least cache of values with residents. A smaller one has so few keys of each slot that its leaves would be half empty.
 var leastForResidents int64 = 192 << 20
 
-// hashed returns store.Config.Hashed.
-func (s cacheShares) hashed() func(first byte) bool {
+// residence returns store.Config.Residence.
+func (s cacheShares) residence() func(first byte) residence.Kind {
 	if s.values < leastForResidents {
 		return nil
 	}
-	return statemachine.IsHashed
+	return statemachine.Residence
 }
 
 // compactionsFor returns how many compactions may run at once: one for every second processor, as far as the memory allows, and at least two.

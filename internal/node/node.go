@@ -278,7 +278,7 @@ func (n *Node) storeConfig() store.Config {
 		LastVital:      lastVital,
 		Needless:       statemachine.ListedWithoutValue,
 		Plain:          statemachine.IsPlainString,
-		Hashed:         shares.hashed(),
+		Residence:      shares.residence(),
 		Logger:         n.log,
 		BeforeSlowRead: n.loops.Release,
 		OnFailure:      func(err error) { n.broken <- err }, // called only once

@@ -6,6 +6,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/replica/backlog"
 	"github.com/quorddb/quord/internal/storage/kv"
+	"github.com/quorddb/quord/internal/storage/residence"
 )
 
 // storedKinds declares every kind of state that a tablet has in the store, by the first byte of its keys; for an area of
@@ -26,8 +27,18 @@ var storedKinds = map[byte]storedKind{
 	prefixResult:          {copied, func(key, value []byte) error { _, err := kv.Unseal(key, value); return err }},
 }
 
-// IsHashed reports whether the stored keys with a first byte are ordered by a hash within their slot.
-func IsHashed(first byte) bool { return first&^(record.Databases-1) == byte(record.Head) }
+// Residence returns how a store best keeps the stored keys with a first byte in memory.
+func Residence(first byte) residence.Kind {
+	switch record.Area(first &^ (record.Databases - 1)) {
+	case record.Head:
+		return residence.Kept
+	case record.Deletion:
+		return residence.Passing
+	case record.Expiry:
+		return residence.Timed
+	}
+	return residence.None
+}
 
 // kindOf returns the kind of a stored key.
 func kindOf(key []byte) (storedKind, bool) {

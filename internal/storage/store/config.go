@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/bloom"
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/quorddb/quord/internal/storage/residence"
 )
 
 // Config configures a store. Only Dir is required.
@@ -45,9 +46,9 @@ type Config struct {
 	// Plain, if not nil, reports whether a kv.LengthReader may return only the length of the value of a pair. Tables keep its results,
 	// after MarkPlainValues.
 	Plain func(key, value []byte) bool
-	// Hashed, if not nil, reports whether the bytes 3 to 6 of the keys with a first byte are a hash. Short pairs with such keys are then
-	// overwritten in memory (package overlay). That pays only if ValueCacheBytes has room for some kB for each value of the bytes 0 to 2.
-	Hashed func(first byte) bool
+	// Residence, if not nil, tells whether short pairs whose keys have a first byte are overwritten in memory (package overlay), and how.
+	// That pays only if ValueCacheBytes has room for some kB for each value of the bytes 0 to 2.
+	Residence func(first byte) residence.Kind
 	// Logger receives messages about stalls, damage and failure (default slog.DiscardHandler).
 	Logger *slog.Logger
 	// OnFailure, if not nil, is called once when the store starts to refuse writes, with the cause. It must return soon
@@ -110,12 +111,12 @@ func (c *Config) Validate() error {
 	return nil
 }
 
-// defaultHashed is nil, except in tests that make every key resident.
-var defaultHashed func(first byte) bool
+// defaultResidence is nil, except in tests that make every key resident.
+var defaultResidence func(first byte) residence.Kind
 
 func (c *Config) setDefaults() {
-	if c.Hashed == nil {
-		c.Hashed = defaultHashed
+	if c.Residence == nil {
+		c.Residence = defaultResidence
 	}
 	if c.FS == nil {
 		c.FS = systemFS()

@@ -7,20 +7,27 @@ import (
 	"math"
 	"slices"
 	"testing"
+
+	"github.com/quorddb/quord/internal/storage/residence"
 )
 
 func init() {
 	flag.BoolFunc("residents", "make every short pair resident, in all tests", func(string) error {
-		defaultHashed = func(byte) bool { return true }
+		defaultResidence = MixedResidence
 		return nil
 	})
 }
 
+// MixedResidence makes all keys resident, and gives neighbouring first bytes different kinds. 0x80 is kept, 0x81 passing and 0x82 timed.
+func MixedResidence(first byte) residence.Kind {
+	return [...]residence.Kind{residence.Passing, residence.Timed, residence.Kept}[first%3]
+}
+
 // WithoutResidents overrides -residents for a test that looks into the memtables or the cache of values.
 func WithoutResidents(t *testing.T) {
-	before := defaultHashed
-	defaultHashed = nil
-	t.Cleanup(func() { defaultHashed = before })
+	before := defaultResidence
+	defaultResidence = nil
+	t.Cleanup(func() { defaultResidence = before })
 }
 
 // Checkpoint takes a checkpoint immediately.

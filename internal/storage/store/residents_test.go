@@ -19,12 +19,21 @@ import (
 	"github.com/quorddb/quord/internal/storage/store/valuecache"
 )
 
-func allHashed(byte) bool { return true }
-
 // hashedKey returns a key in one of four slots. Half of the keys share the first one, and each two of those share a hash.
 func hashedKey(k int) string {
 	slot := byte(k % 2 * (k%3 + 1))
 	return string(binary.BigEndian.AppendUint32([]byte{0x80, 0, slot}, uint32(k/4)*2654435761)) + fmt.Sprint(k)
+}
+
+// modelKey returns a kept, a passing or a timed key. Most of the timed ones share a slot, which has more than its leaf takes.
+func modelKey(k int) string {
+	switch k % 5 {
+	case 3:
+		return "\x81" + hashedKey(k)[1:]
+	case 4:
+		return string(binary.BigEndian.AppendUint64([]byte{0x82, 0, byte(k / 5 % 8 / 7)}, 1_800_000_000_000+uint64(k)*7919%50_000)) + fmt.Sprint(k)
+	}
+	return hashedKey(k)
 }
 
 // residentModel is a store with residents, beside a map with its state.
@@ -45,7 +54,7 @@ func TestResidentsAgreeWithAModel(t *testing.T) {
 	for i, cache := range short.First(2, []int64{512 << 10, 8 << 20, 64 << 10}) {
 		t.Run(fmt.Sprint(cache), func(t *testing.T) {
 			m := &residentModel{
-				harness: newHarness(t, store.Config{ValueCacheBytes: cache, CheckpointBytes: 300 << 10, Hashed: allHashed}), t: t,
+				harness: newHarness(t, store.Config{ValueCacheBytes: cache, CheckpointBytes: 300 << 10, Residence: store.MixedResidence}), t: t,
 				random: rand.New(rand.NewPCG(seed.Rand.Uint64(), uint64(i))), state: map[string]string{}, acknowledged: make([]atomic.Int64, 4000),
 			}
 			defer m.Close()
@@ -100,7 +109,7 @@ func (m *residentModel) run(writes int) {
 func (m *residentModel) readBeside(k int) {
 	before := m.acknowledged[k].Load()
 	for _, reader := range []kv.Reader{m.store, &kv.View{Store: m.store, Version: m.store.Version()}} {
-		value, err := reader.Get([]byte(hashedKey(k)))
+		value, err := reader.Get([]byte(modelKey(k)))
 		mayBeAbsent := max(m.deleted[k].Load(), m.cleared.Load()) >= before
 		if errors.Is(err, kv.ErrStaleVersion) || errors.Is(err, kv.ErrNotFound) && mayBeAbsent {
 			continue
@@ -114,7 +123,7 @@ func (m *residentModel) readBeside(k int) {
 
 // bound returns a key, or the beginning of a slot.
 func (m *residentModel) bound() string {
-	key := hashedKey(m.random.IntN(len(m.acknowledged)))
+	key := modelKey(m.random.IntN(len(m.acknowledged)))
 	return key[:[]int{3, len(key)}[m.random.IntN(2)]]
 }
 
@@ -123,13 +132,13 @@ func (m *residentModel) write(number int64, sync bool) {
 	last := map[int]int{} // the index of the latest operation on each key
 	for range 1 + m.random.IntN(30) {
 		k := m.random.IntN([]int{len(m.acknowledged), 20}[m.random.IntN(8)/7])
-		key := hashedKey(k)
+		key := modelKey(k)
 		_, exists := m.state[key]
 		if i, again := last[k]; again && ops[i].Kind == kv.Set {
 			ops[i].Value = []byte("no reader may see this")
 		}
 		switch n := m.random.IntN(3000); {
-		case n < 400:
+		case n < 400 || k < 20 && n < 1500: // the frequent keys are short-lived
 			ops = append(ops, kv.Op{Kind: kv.Delete, Key: []byte(key)})
 			delete(m.state, key)
 		default:
@@ -144,7 +153,7 @@ func (m *residentModel) write(number int64, sync bool) {
 		}
 	}
 	for k := range last {
-		if _, exists := m.state[hashedKey(k)]; !exists {
+		if _, exists := m.state[modelKey(k)]; !exists {
 			m.deleted[k].Store(number)
 		}
 	}
@@ -169,7 +178,7 @@ func applyAndWait(t *testing.T, s *store.Store, sync bool, ops ...kv.Op) {
 func (m *residentModel) check(reader kv.Reader, state map[string]string, lower, upper string) {
 	m.t.Helper()
 	for range 200 {
-		key := hashedKey(m.random.IntN(len(m.acknowledged)))
+		key := modelKey(m.random.IntN(len(m.acknowledged)))
 		value, err := reader.Get([]byte(key))
 		if want, ok := state[key]; string(value) != want || ok == errors.Is(err, kv.ErrNotFound) {
 			m.t.Fatalf("a read differs from the model: key %q has %.30q, %v; want %.30q", key, value, err, want)
@@ -196,11 +205,14 @@ func (m *residentModel) check(reader kv.Reader, state map[string]string, lower, 
 
 func setHashed(t *testing.T, s *store.Store, from, to int, value string) {
 	t.Helper()
-	var ops []kv.Op
+	applyAndWait(t, s, true, hashedSets(from, to, value, false)...)
+}
+
+func hashedSets(from, to int, value string, isNew bool) (ops []kv.Op) {
 	for k := from; k < to; k++ {
-		ops = append(ops, kv.Op{Kind: kv.Set, Key: []byte(hashedKey(k)), Value: []byte(value)})
+		ops = append(ops, kv.Op{Kind: kv.Set, New: isNew, Key: []byte(hashedKey(k)), Value: []byte(value)})
 	}
-	applyAndWait(t, s, true, ops...)
+	return ops
 }
 
 // missesOf reads some keys, and returns how many were not in memory.
@@ -224,11 +236,11 @@ func valueMetrics(t *testing.T, s *store.Store) valuecache.Metrics {
 	return m.Values
 }
 
-// Written and read keys together stay within the memory for values. A flood of writes evicts no key that is in use, keys that are only
+// Written and read keys together stay within the memory for values. A flood of new keys evicts no key that is in use, keys that are only
 // read get the room of unused ones, and a flush returns the memory.
 func TestResidentsShareTheMemoryOfTheCache(t *testing.T) {
 	const limit, hot, step = 2 << 20, 500, 2000
-	h := newHarness(t, store.Config{ValueCacheBytes: limit, Hashed: allHashed})
+	h := newHarness(t, store.Config{ValueCacheBytes: limit, Residence: store.MixedResidence})
 	defer h.Close()
 	s, value := h.store, strings.Repeat("v", 200)
 	checkpoint := func() {
@@ -238,8 +250,8 @@ func TestResidentsShareTheMemoryOfTheCache(t *testing.T) {
 		}
 	}
 	for from := 0; from < 20*step; from += step {
-		setHashed(t, s, from, from+step, value)
-		if n := missesOf(t, s, 0, hot); n > hot/2 || n > 0 && from > 10*step {
+		applyAndWait(t, s, true, hashedSets(from, from+step, value, true)...)
+		if n := missesOf(t, s, 0, hot); n > 0 {
 			t.Fatalf("%d of the keys in use are evicted by %d others", n, from)
 		}
 		checkpoint()
@@ -257,6 +269,34 @@ func TestResidentsShareTheMemoryOfTheCache(t *testing.T) {
 	}
 }
 
+// Deletions, and keys that are rarely read, leave the memory after their checkpoint. The cache must not have their old values then, and
+// the filter must know the new keys.
+func TestShedResidentsAreReadFromPebble(t *testing.T) {
+	const keys = 50
+	h := newHarness(t, store.Config{Residence: store.MixedResidence})
+	defer h.Close()
+	for _, value := range []string{"old", "new", ""} {
+		var ops []kv.Op
+		for k := range keys {
+			if ops = append(ops, kv.Op{Kind: kv.Set, Key: []byte(modelKey(k)), Value: []byte(value)}); value == "" {
+				ops[k].Kind = kv.Delete
+			}
+		}
+		applyAndWait(t, h.store, true, ops...)
+		if err := h.store.Checkpoint(); err != nil {
+			t.Fatal(err)
+		}
+		if n := valueMetrics(t, h.store).Entries; n > keys*3/5 || value == "" && n > 0 {
+			t.Errorf("%d pairs stay in memory with the value %q", n, value)
+		}
+		for k := range keys {
+			if got, err := h.store.Get([]byte(modelKey(k))); string(got) != value || (value == "") != errors.Is(err, kv.ErrNotFound) {
+				t.Fatalf("after its checkpoint, key %d has %q, %v; want %q", k, got, err, value)
+			}
+		}
+	}
+}
+
 // After a crash under load, the entries that are evaluated again find their keys in memory. That holds too if Open itself takes a checkpoint.
 func TestALongJournalMakesOpenReadTheKeys(t *testing.T) {
 	for _, checkpointBytes := range []int64{1 << 20, 500 << 10} {
@@ -266,7 +306,7 @@ func TestALongJournalMakesOpenReadTheKeys(t *testing.T) {
 
 func longJournalMakesOpenReadTheKeys(t *testing.T, checkpointBytes int64) {
 	const keys = 3000
-	h := newHarness(t, store.Config{CheckpointBytes: 1 << 20, Hashed: allHashed})
+	h := newHarness(t, store.Config{CheckpointBytes: 1 << 20, Residence: store.MixedResidence})
 	defer h.Close()
 	setHashed(t, h.store, 0, keys, "old")
 	if err := h.store.Checkpoint(); err != nil {
@@ -287,7 +327,7 @@ func longJournalMakesOpenReadTheKeys(t *testing.T, checkpointBytes int64) {
 // Many residents make checkpoints rarer. If they do not fit, a start would have to look up each key of the longer journal.
 func TestTheJournalGrowsWhileTheResidentsFit(t *testing.T) {
 	const usual = 256 << 10
-	h := newHarness(t, store.Config{CheckpointBytes: usual, ValueCacheBytes: 4 << 20, Hashed: allHashed})
+	h := newHarness(t, store.Config{CheckpointBytes: usual, ValueCacheBytes: 4 << 20, Residence: store.MixedResidence})
 	defer h.Close()
 	limitWith := func(keys int) int64 {
 		setHashed(t, h.store, 0, keys, strings.Repeat("v", 200))

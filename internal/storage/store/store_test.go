@@ -165,7 +165,7 @@ func TestStore(t *testing.T) {
 	// Small sizes, so that checkpoints run all the time and most reads go to Pebble.
 	small := store.Config{ValueCacheBytes: 2000, CheckpointBytes: 1 << 10, MemTableBytes: 64 << 10, CacheBytes: 64 << 10}
 	resident := small
-	resident.Hashed = allHashed
+	resident.Residence = store.MixedResidence
 	for _, c := range short.First(3, []struct {
 		name  string
 		cfg   store.Config
@@ -176,7 +176,7 @@ func TestStore(t *testing.T) {
 		{name: "default"},
 		{name: "small", cfg: small},
 		{name: "small with residents", cfg: resident},
-		{name: "residents", cfg: store.Config{Hashed: allHashed}},
+		{name: "residents", cfg: store.Config{Residence: store.MixedResidence}},
 		{name: "runs", runs: true},
 		{name: "small with runs", cfg: small, runs: true},
 		{name: "small with loads", cfg: small, loads: true},
@@ -205,7 +205,7 @@ func TestStore(t *testing.T) {
 func TestScanShowsOneMoment(t *testing.T) {
 	for name, cfg := range map[string]store.Config{
 		"default": {}, "small": {CheckpointBytes: 1 << 10, MemTableBytes: 64 << 10},
-		"residents": {Hashed: allHashed}, "small with residents": {CheckpointBytes: 1 << 10, MemTableBytes: 64 << 10, Hashed: allHashed},
+		"residents": {Residence: store.MixedResidence}, "small with residents": {CheckpointBytes: 1 << 10, MemTableBytes: 64 << 10, Residence: store.MixedResidence},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := newHarness(t, cfg)

@@ -5,6 +5,8 @@ import (
 	"runtime"
 	"sync"
 	"time"
+
+	"github.com/quorddb/quord/internal/storage/residence"
 )
 
 // After a crash, the caller evaluates the entries of the journal again, and each needs the old value of its key. A lookup in Pebble takes
@@ -57,11 +59,11 @@ func (s *Store) warm(replayed int64) {
 	s.compactions.rest(replayTime)
 }
 
-// hashedKinds returns the first bytes of the keys in use that may be resident, and about the size of their tables.
+// hashedKinds returns the first bytes of the keys in use that may stay resident, and about the size of their tables.
 func (s *Store) hashedKinds() (kinds []byte, stored int64) {
 	for first := range byte(0xff) {
 		lower, upper := []byte{first}, []byte{first + 1}
-		if s.residents.Covers(lower) && s.firstBytes.mayContain(lower, upper) {
+		if s.residents.KindOf(lower) == residence.Kept && s.firstBytes.mayContain(lower, upper) {
 			size, err := s.db.EstimateDiskUsage(stateKey(lower), stateKey(upper))
 			if err != nil { // the readers of the damaged part report it
 				return nil, math.MaxInt64

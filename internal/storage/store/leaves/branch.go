@@ -14,6 +14,8 @@ type branch struct {
 	crown
 	// written is the last Write that has put a version. It stays when the branch is cleared.
 	written atomic.Uint64
+	// vanished is the last Write that has deleted a key and left no version. It stays too, and is guarded by mu.
+	vanished uint64
 }
 
 // crown holds the leaves of a branch. The zero value is empty.

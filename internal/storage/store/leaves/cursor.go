@@ -30,12 +30,12 @@ const minCells, maxCells = 32, 1024
 // Cursor returns a cursor for [lower, upper), which must not change while it is used. An empty upper means no bound.
 func (w *Window) Cursor(lower, upper []byte, descending bool) *Cursor {
 	c := &Cursor{window: w, descending: descending, lower: lower, upper: upper, limit: minCells}
-	c.first, c.last = ranksOf(lower, upper)
+	c.first, c.last = w.table.ranksOf(lower, upper)
 	c.more = c.first <= c.last
 	return c
 }
 
-// Next returns the next pair. Its bytes never change, and the value is not nil.
+// Next returns the next pair. Its bytes never change, and the value is nil only for a deletion.
 func (c *Cursor) Next() (key, value []byte, ok bool) {
 	for c.next == len(c.pairs) {
 		if !c.more {
@@ -105,7 +105,7 @@ func (c *Cursor) chooseCells(l *leaf, from uint32) (first, last uint32) {
 			break
 		}
 		if c.window.mayShow(cell) {
-			l.prefetchVersion(cell)
+			l.prefetchVersion(cell.place())
 			c.cells = append(c.cells, cell)
 		}
 	}
@@ -124,8 +124,12 @@ func (c *Cursor) copyVersions() {
 		copies = append(copies, v.key()...)
 		key := slices.Clip(copies[start:])
 		copies = append(copies, v.value()...)
+		value := slices.Clip(copies[start+len(key):])
+		if v.deletes() {
+			value = nil
+		}
 		if (v.rank > c.first || bytes.Compare(key, c.lower) >= 0) && (v.rank < c.last || len(c.upper) == 0 || bytes.Compare(key, c.upper) < 0) {
-			c.pairs = append(c.pairs, pair{key, slices.Clip(copies[start+len(key):])})
+			c.pairs = append(c.pairs, pair{key, value})
 		}
 	}
 	clear(c.versions)

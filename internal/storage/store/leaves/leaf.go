@@ -21,32 +21,37 @@ type leaf struct {
 	len, homes   int32
 	// size is that of all versions, garbage that of those without a cell, and room the capacity of the chunks.
 	size, garbage, room int32
+	// free is the place of the version that was erased last, or 0. The erased versions form a list, and count as garbage.
+	free uint32
 	// written is the last Write that has put a version.
 	written uint64
 }
 
 // cell is 0 if it is free. From its highest bit: the position of the key (32 bits), the place of its version (24), the generation in
-// which that was written (7), and whether the key was read since the last sweep (1).
+// which that was written (6), whether it leaves after its checkpoint (1), and whether the key was read since the last sweep (1).
 type cell uint64
 
 const (
 	usedBit     = 1
-	generations = 128
+	passingBit  = 2
+	generations = 64
 	chunkSize   = 4096
 	// maxRun bounds the cells that a lookup or an insertion passes.
 	maxRun = 256
 	// A leaf is split beyond splitChunks, so that a copy of it takes a fraction of a millisecond. One that cannot be split takes no more
 	// than maxChunks.
 	splitChunks, maxChunks = 64, 128
+	// spare is the room that a version may have beyond its need, since its value may grow.
+	spare = 4 * word
 )
 
 func cellFor(position, place, generation uint32) cell {
-	return cell(position)<<32 | cell(place)<<8 | cell(generation%generations)<<1
+	return cell(position)<<32 | cell(place)<<8 | cell(generation%generations)<<2
 }
 
 func (c cell) position() uint32          { return uint32(c >> 32) }
 func (c cell) place() uint32             { return uint32(c) >> 8 }
-func (c cell) generation() uint32        { return uint32(c) >> 1 % generations }
+func (c cell) generation() uint32        { return uint32(c) >> 2 % generations }
 func (c cell) movedTo(place uint32) cell { return c&^0xffffff00 | cell(place)<<8 }
 
 func (l *leaf) last() uint32 { return math.MaxUint32 - l.above }
@@ -73,13 +78,20 @@ func (l *leaf) seek(position uint32) int {
 // find returns the cell of a key and its version. If there is none, it returns the cell at which the key belongs.
 func (l *leaf) find(position uint32, key []byte) (int, version) {
 	i := l.seek(position)
-	for ; i < len(l.cells) && l.cells[i] != 0 && l.cells[i].position() == position; i++ {
-		v := l.at(l.cells[i].place())
+	end := i
+	for end < len(l.cells) && l.cells[end] != 0 && l.cells[end].position() == position {
+		end++
+	}
+	for i < end { // many timed keys may have one position
+		middle := (i + end) / 2
+		v := l.at(l.cells[middle].place())
 		switch bytes.Compare(v.key(), key) {
 		case 0:
-			return i, v
+			return middle, v
 		case 1:
-			return i, nil
+			end = middle
+		default:
+			i = middle + 1
 		}
 	}
 	return i, nil
@@ -134,12 +146,30 @@ func (l *leaf) resize(homes int32) {
 
 // close removes a cell with its version.
 func (l *leaf) close(i int) {
-	l.garbage += int32(l.at(l.cells[i].place()).size())
+	l.erase(l.cells[i].place())
 	for ; i+1 < len(l.cells) && l.cells[i+1] != 0 && l.home(l.cells[i+1].position()) <= i; i++ {
 		l.cells[i] = l.cells[i+1]
 	}
 	l.cells[i] = 0
 	l.len--
+}
+
+// erase offers the room of a version to later ones. The windows must have their copies.
+func (l *leaf) erase(place uint32) {
+	v := l.at(place)
+	v.erase(l.free)
+	l.free, l.garbage = place, l.garbage+int32(v.size())
+}
+
+// take is like allocate, but prefers the room that was erased last, if that fits. It also returns the size of the room.
+func (l *leaf) take(size int) (place uint32, taken int) {
+	if place = l.free; place != 0 {
+		if v := l.at(place); size <= v.size() && v.size() <= size+spare {
+			l.free, l.garbage = v.nextFree(), l.garbage-int32(v.size())
+			return place, v.size()
+		}
+	}
+	return l.allocate(size), size
 }
 
 // allocate returns the place for a version. It may move the last chunk, so earlier results of at must not be changed afterwards.
@@ -165,16 +195,15 @@ func (l *leaf) allocate(size int) uint32 {
 
 // wasteful reports whether the garbage is worth a copy of the leaf.
 func (l *leaf) wasteful() bool {
-	return l.garbage > max(l.size/5, maxPair) || l.len == 0 && l.room > chunkSize/4
+	return l.garbage > max(l.size/5, 2*maxPair) || l.len == 0 && l.room > chunkSize/4
 }
 
 // part returns a leaf without garbage that has the keys from the position first up to last.
 func (l *leaf) part(first, last uint32) leaf {
-	const spare = 4 * word // a version keeps so much room, since its value may grow again
 	p := leaf{below: first, above: math.MaxUint32 - last, written: l.written, cells: make([]cell, 0, l.len)}
 	for _, c := range l.cells {
 		if c != 0 && first <= c.position() && c.position() <= last {
-			l.prefetchVersion(c)
+			l.prefetchVersion(c.place())
 			p.cells = append(p.cells, c)
 		}
 	}
@@ -211,8 +240,8 @@ func (l *leaf) median() (position uint32, ok bool) {
 	return 0, false
 }
 
-func (l *leaf) prefetchVersion(c cell) {
+func (l *leaf) prefetchVersion(place uint32) {
 	const usualSize = 160
-	chunk, at := l.chunks[c.place()>>10-1], int(c.place()%1024*word)
+	chunk, at := l.chunks[place>>10-1], int(place%1024*word)
 	prefetch.Bytes(chunk[at:min(at+usualSize, len(chunk))])
 }

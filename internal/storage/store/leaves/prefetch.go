@@ -46,8 +46,10 @@ func (b *branch) prefetchVersion(position uint32) (found bool) {
 	l := b.leafAt(position)
 	i := l.seek(position)
 	if found = i < len(l.cells) && l.cells[i] != 0 && l.cells[i].position() == position; found {
-		l.prefetchVersion(l.cells[i])
-	} else if n := len(l.chunks); n > 0 { // for a write of the new key
+		l.prefetchVersion(l.cells[i].place())
+	} else if l.free != 0 { // for a write of the new key
+		l.prefetchVersion(l.free)
+	} else if n := len(l.chunks); n > 0 {
 		last := l.chunks[n-1]
 		prefetch.Bytes(last[len(last):min(len(last)+usualSize, cap(last))])
 	}

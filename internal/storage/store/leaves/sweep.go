@@ -34,6 +34,25 @@ func (t *Table) Sweep(keep, passed int64) {
 	}
 }
 
+// Shed removes the deletions and the passing keys that a checkpoint has written. before is the floor before that checkpoint.
+func (t *Table) Shed(before uint64) {
+	const yieldEvery = 64 // leaves
+	for n, from := 1, uint64(0); from <= lastRank; n++ {
+		rank, b := t.pages.next(from, lastRank, before+1)
+		if b == nil {
+			return
+		}
+		b.mu.Lock()
+		l := b.leafAt(uint32(rank))
+		from = rank&^math.MaxUint32 | uint64(l.last()) + 1
+		t.drop(b, l, rank, func(c *cell) bool { return *c&passingBit != 0 && l.at(c.place()).write() <= t.floor })
+		b.mu.Unlock()
+		if n%yieldEvery == 0 {
+			runtime.Gosched()
+		}
+	}
+}
+
 // Floor returns the last Write that is on disk.
 func (t *Table) Floor() uint64 { return t.floor }
 
@@ -43,10 +62,10 @@ func (t *Table) Clear(lower, upper []byte, upTo uint64) {
 	if bytes.Compare(lower, upper) >= 0 {
 		return
 	}
-	first, last := ranksOf(lower, upper)
+	first, last := t.ranksOf(lower, upper)
 	for rank, b := t.pages.next(first, last, 0); b != nil; rank, b = t.pages.next(rank+1, last, 0) {
 		b.mu.Lock()
-		if (rank>>32 > first>>32 || b.beginsAt(lower)) && rank>>32 < last>>32 && b.written.Load() <= upTo {
+		if (rank>>32 > first>>32 || uint32(first) == 0 && b.beginsAt(lower)) && rank>>32 < last>>32 && b.written.Load() <= upTo {
 			t.clearBranch(b, rank)
 			rank |= math.MaxUint32
 		} else {
@@ -65,10 +84,10 @@ func (t *Table) Clear(lower, upper []byte, upTo uint64) {
 	}
 }
 
-// beginsAt reports whether a key of the branch is known to be a lower bound of its keys.
+// beginsAt reports whether a key with the first position of the branch is known to be a lower bound of its keys.
 func (c *crown) beginsAt(key []byte) bool {
 	i, _ := c.leafAt(0).find(0, key)
-	return uint32(rankOf(key)) == 0 && i == 0
+	return i == 0
 }
 
 // clearBranch removes all keys of the branch of a rank, whose lock the caller holds. The windows that need its leaves keep them.

@@ -4,12 +4,14 @@ import (
 	"sync"
 	"sync/atomic"
 	"unsafe"
+
+	"github.com/quorddb/quord/internal/storage/residence"
 )
 
 // Table holds pairs. New returns one.
 type Table struct {
-	hashed [256]bool // by the first byte of the key
-	pages  directory
+	kinds [256]residence.Kind // by the first byte of the key
+	pages directory
 	// keys and bytes count the pairs and their memory.
 	keys, bytes atomic.Int64
 
@@ -31,19 +33,27 @@ type Table struct {
 
 type changeCount struct{ keys, bytes atomic.Int64 }
 
-// New returns an empty table for the keys whose first byte hashed accepts. If that is nil, the table takes no keys.
-func New(hashed func(first byte) bool) *Table {
+// New returns an empty table. kindOf tells the kind of the keys with a first byte. If it is nil, the table takes no keys.
+func New(kindOf func(first byte) residence.Kind) *Table {
 	t := new(Table)
-	for first := range t.hashed {
-		t.hashed[first] = hashed != nil && hashed(byte(first))
+	for first := 0; first < len(t.kinds) && kindOf != nil; first++ {
+		t.kinds[first] = kindOf(byte(first))
 	}
 	t.windows.Store(new([]*Window))
 	return t
 }
 
+// KindOf returns the kind of a key.
+func (t *Table) KindOf(key []byte) residence.Kind {
+	if len(key) == 0 {
+		return residence.None
+	}
+	return t.kinds[key[0]]
+}
+
 // Covers reports whether the table may have a key.
 func (t *Table) Covers(key []byte) bool {
-	return len(key) > 0 && t.hashed[key[0]] && len(key) <= maxKey
+	return t.KindOf(key) != residence.None && len(key) <= maxKey
 }
 
 // Takes reports whether the table may have a key with a value of this length.
@@ -53,9 +63,9 @@ func (t *Table) Takes(key []byte, length int) bool {
 
 // Overlaps reports whether the table may have keys in [lower, upper). An empty upper means no bound.
 func (t *Table) Overlaps(lower, upper []byte) bool {
-	first, last := ranksOf(lower, upper)
+	first, last := t.ranksOf(lower, upper)
 	for b := first >> 48; b <= last>>48; b++ {
-		if t.hashed[b] {
+		if t.kinds[b] != residence.None {
 			return true
 		}
 	}
@@ -64,10 +74,11 @@ func (t *Table) Overlaps(lower, upper []byte) bool {
 
 // Found is the result of a lookup.
 type Found struct {
-	// Value is a copy of the value. It is nil if the caller has wanted only the Length.
+	// Value is a copy of the value. It is nil for a deletion, or if the caller has wanted only the Length.
 	Value  []byte
 	Length int
-	// Write is the number of the Write that has set the value, or 0 after Load.
+	// Write is the number of the Write that has made the version, or 0 after Load. If there is no version, it is the last Write that may
+	// have made the key vanish.
 	Write uint64
 }
 
@@ -91,9 +102,9 @@ func (t *Table) get(key []byte, enough func(key, value []byte) bool, use bool) (
 	l := b.leafAt(uint32(rank))
 	i, v := l.find(uint32(rank), key)
 	if v == nil {
-		return f, false
+		return Found{Write: b.vanished}, false
 	}
-	if use {
+	if use && !v.deletes() {
 		l.cells[i] |= usedBit
 		p.hits.Add(1)
 	}
@@ -101,7 +112,7 @@ func (t *Table) get(key []byte, enough func(key, value []byte) bool, use bool) (
 	if enough != nil && len(value) > 0 && enough(key, value) {
 		return Found{Length: len(value), Write: v.write()}, true
 	}
-	return Found{Value: clone(value), Write: v.write()}, true
+	return Found{Value: v.copyValue(), Write: v.write()}, true
 }
 
 // pageOf returns the page and the rank of a key. The page is nil if the table does not have the key.
@@ -109,7 +120,7 @@ func (t *Table) pageOf(key []byte) (*page, uint64) {
 	if !t.Covers(key) {
 		return nil, 0
 	}
-	rank := rankOf(key)
+	rank := t.rankOf(key)
 	return t.pages.page(rank), rank
 }
 
@@ -123,6 +134,18 @@ func clone(b []byte) []byte {
 // Put sets a pair that the table Takes. The caller offers the changes of a Write from the last to the first, so Put changes no value that
 // the same Write has set. isNew is kv.Op.New. Put returns false if there is no room; the key may then still have its old version.
 func (t *Table) Put(key, value []byte, write uint64, isNew bool) bool {
+	if isNew {
+		return t.put(key, value, write, isFresh)
+	}
+	return t.put(key, value, write, 0)
+}
+
+// Delete is like Put for the deletion of a key that the table Covers. The caller calls Settle after it has offered all changes of the Write.
+func (t *Table) Delete(key []byte, write uint64) bool { return t.put(key, nil, write, isDeletion) }
+
+// put is Put or Delete. change is isFresh for a new key, isDeletion, or 0.
+func (t *Table) put(key, value []byte, write uint64, change uint16) bool {
+	isNew := change == isFresh
 	p, rank := t.makePage(key)
 	b, position := p.branch(rank), uint32(rank)
 	b.mu.Lock()
@@ -138,30 +161,36 @@ func (t *Table) Put(key, value []byte, write uint64, isNew bool) bool {
 	if !inPlace && len(l.chunks) >= maxChunks {
 		return false
 	}
-	var flags uint16
-	var used cell
+	flags := change & isDeletion
+	var marks cell
 	if old == nil {
 		if l, i = t.open(b, l, i, key); i < 0 {
 			return false
 		}
-		if flags, used = isAdded, usedBit; isNew { // the caller has read any other key before
-			flags, used = isAdded|isFresh, 0
+		if flags = change | isAdded; change == 0 { // the caller has read the key before
+			marks = usedBit
 		}
 	} else {
 		t.save(rank, old)
-		if used = l.cells[i] & usedBit; old.write() > t.captured {
-			flags = old.bits() & isFresh
+		if marks = l.cells[i] & usedBit; old.write() > t.captured {
+			flags |= old.bits() & isFresh
 		}
+	}
+	if change == isDeletion || t.KindOf(key) != residence.Kept {
+		marks |= passingBit
 	}
 	t.countChange(old, len(key)+len(value))
 	place, before := l.cells[i].place(), l.bytes()
 	if inPlace {
 		size = old.size()
-	} else if place = l.allocate(size); old != nil {
-		l.garbage += int32(old.size())
+	} else {
+		left := place
+		if place, size = l.take(size); old != nil {
+			l.erase(left)
+		}
 	}
 	l.at(place).fill(size, write, flags, key, value)
-	l.cells[i], l.written = cellFor(position, place, t.generation)|used, write
+	l.cells[i], l.written = cellFor(position, place, t.generation)|marks, write
 	b.written.Store(write)
 	if p.written.Load() != write {
 		p.written.Store(write)
@@ -173,10 +202,10 @@ func (t *Table) Put(key, value []byte, write uint64, isNew bool) bool {
 }
 
 // open is like that of a leaf of the branch. It splits a leaf whose run is too long, as happens if keys arrive in their order. It returns
-// the leaf with the cell.
+// the leaf with the cell. Timed keys split no leaf, because the parts would be empty for good once their time has passed.
 func (t *Table) open(b *branch, l *leaf, i int, key []byte) (*leaf, int) {
-	position, before := uint32(rankOf(key)), l.bytes()
-	if i = l.open(i, position, key); i < 0 {
+	position, before := uint32(t.rankOf(key)), l.bytes()
+	if i = l.open(i, position, key); i < 0 && t.KindOf(key) != residence.Timed {
 		t.bytes.Add(b.divide(l) - before)
 		l = b.leafAt(position)
 		i, _ = l.find(position, key)
@@ -229,7 +258,7 @@ type Standing uint8
 const (
 	// Absent: the table does not have the key.
 	Absent Standing = iota
-	// Superseded: a later change of the same Write has set the key, so this one must be dropped.
+	// Superseded: a later change of the same Write has made the version, so this one must be dropped.
 	Superseded
 	// Present: the caller must Remove the key after it has stored the change.
 	Present
@@ -259,7 +288,12 @@ func (t *Table) Inspect(key []byte, write uint64, isNew bool) Standing {
 }
 
 // Remove removes a key, if the table has it.
-func (t *Table) Remove(key []byte) {
+func (t *Table) Remove(key []byte) { t.remove(key, false) }
+
+// Settle removes the version that Delete has made, if the key does not exist beneath the table. So a short-lived key vanishes.
+func (t *Table) Settle(key []byte) { t.remove(key, true) }
+
+func (t *Table) remove(key []byte, onlyNeedless bool) {
 	p, rank := t.pageOf(key)
 	if p == nil {
 		return
@@ -271,6 +305,12 @@ func (t *Table) Remove(key []byte) {
 	i, v := l.find(uint32(rank), key)
 	if v == nil {
 		return
+	}
+	if onlyNeedless {
+		if !v.deletes() || v.bits()&isFresh == 0 {
+			return
+		}
+		b.vanished = v.write()
 	}
 	if v.write() > t.captured {
 		t.recent.keys.Add(-1)

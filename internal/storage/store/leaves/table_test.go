@@ -4,13 +4,15 @@ import (
 	"encoding/binary"
 	"fmt"
 	"testing"
+
+	"github.com/quorddb/quord/internal/storage/residence"
 )
 
 func keyAt(position uint32, k int) []byte {
 	return fmt.Append(binary.BigEndian.AppendUint32([]byte{0x80, 0, 1}, position), k)
 }
 
-func newTable() *Table { return New(func(byte) bool { return true }) }
+func newTable() *Table { return New(func(byte) residence.Kind { return residence.Kept }) }
 
 // The keys of one slot are all resident, however many there are, and no leaf is so large that its copy would delay a request.
 func TestABranchTakesAnyNumberOfKeys(t *testing.T) {
@@ -49,6 +51,42 @@ func TestCollidingKeysAreRefused(t *testing.T) {
 	}
 	if table.Len() > maxRun {
 		t.Errorf("a run has %d keys", table.Len())
+	}
+}
+
+// Time passes, so the leaves of a busy slot's timed keys would become more and more.
+func TestTimedKeysSplitNoLeaf(t *testing.T) {
+	table := New(func(byte) residence.Kind { return residence.Timed })
+	key := func(k int) []byte {
+		return binary.BigEndian.AppendUint64([]byte{0xa0, 0, 1}, 1_800_000_000_000+100*uint64(k))
+	}
+	for k := range 4 * maxRun {
+		table.Put(key(k), nil, 1, true)
+	}
+	if p, rank := table.pageOf(key(0)); p.branch(rank).split != nil || table.Len() < maxRun/2 {
+		t.Errorf("the branch is split, or has only %d keys", table.Len())
+	}
+}
+
+// Short-lived keys take the room of their predecessors. Otherwise every few of them would cost a copy of the leaf.
+func TestShortLivedKeysAllocateNothing(t *testing.T) {
+	const live, all = 15, 1000
+	table, value, write := newTable(), make([]byte, 100), uint64(0)
+	var keys [all][]byte
+	for k := range keys {
+		keys[k] = keyAt(uint32(k)*2654435761, all+k)
+	}
+	allocations := testing.AllocsPerRun(1, func() {
+		for k, key := range keys {
+			write++
+			table.Put(key, value, write, true)
+			old := keys[(k+all-live)%all]
+			table.Delete(old, write)
+			table.Settle(old)
+		}
+	})
+	if allocations > all/100 {
+		t.Errorf("%d keys cost %v allocations", all, allocations)
 	}
 }
 

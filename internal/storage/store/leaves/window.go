@@ -135,8 +135,8 @@ func (w *Window) appendSaved(dst []savedVersion, first, last uint64) []savedVers
 	return dst
 }
 
-// Get returns a copy of the value that a key had after the Write of the window. It finds all keys that the window shows, and may find older
-// versions too. The window may be nil.
+// Get returns a copy of the value that a key had after the Write of the window, or nil for a deletion. It finds all keys that the window
+// shows, and may find older versions too. The window may be nil.
 func (w *Window) Get(key []byte) (value []byte, ok bool) {
 	if w == nil {
 		return nil, false
@@ -149,11 +149,11 @@ func (w *Window) Get(key []byte) (value []byte, ok bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if _, v := w.leafAt(b, rank).find(uint32(rank), key); v != nil && v.write() <= w.write {
-		return clone(v.value()), true
+		return v.copyValue(), true
 	}
 	for _, s := range w.appendSaved(nil, rank, rank) {
 		if bytes.Equal(s.key(), key) {
-			return slices.Clip(s.value()), true
+			return s.copyValue(), true
 		}
 	}
 	return nil, false

@@ -147,6 +147,12 @@ func (l *memtable) find(key []byte, number uint64) (value []byte, write uint64, 
 	return value, write, true
 }
 
+// has reports whether the memtable has an item for key. Only the goroutine that changes the memtable calls it, so it needs no lock.
+func (l *memtable) has(key []byte) bool {
+	s := l.shard(memkey.Bucket(key))
+	return s.items.Len() > 0 && s.items.Find(memkey.Hash(key), func(it *item) bool { return it.key == string(key) }) != nil
+}
+
 // getAt returns the value of key at version, or nil if the key was deleted. ok is false if the memtable has no change
 // of the key. It returns kv.ErrStaleVersion if a later Write has, or may have, changed the key.
 func (l *memtable) getAt(version uint64, key []byte) (value []byte, ok bool, err error) {

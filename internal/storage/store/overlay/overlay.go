@@ -39,7 +39,7 @@ func (o *Overlay) Apply(ops []kv.Op, number uint64) {
 		r.clearing.Store(true)
 		defer r.clearing.Store(false)
 	}
-	r.divide(ops, number, !clears) // a memtable knows the order of ranges and keys
+	r.divide(ops, number, !clears, (*o.memtables.Load())[0]) // a memtable knows the order of ranges and keys
 	o.absorbInMemtable(r.rest, number)
 	for _, key := range r.leaving {
 		r.Remove(key)
@@ -90,7 +90,7 @@ func (o *Overlay) Get(key []byte, plain func(key, value []byte) bool) (value []b
 // GetAt returns the value of key after the Write with this number, or nil if the key was deleted. If ok is false, Pebble has the answer. It
 // returns kv.ErrStaleVersion if a later Write has, or may have, changed the key.
 func (o *Overlay) GetAt(version uint64, key []byte) (value []byte, ok bool, err error) {
-	if f, ok := o.residents.Get(key, nil); ok && f.Write > version {
+	if f, ok := o.residents.Get(key, nil); f.Write > version {
 		return nil, false, kv.ErrStaleVersion
 	} else if ok {
 		return f.Value, true, nil

@@ -8,14 +8,15 @@ import (
 	"testing"
 
 	"github.com/quorddb/quord/internal/storage/kv"
+	"github.com/quorddb/quord/internal/storage/residence"
 	"github.com/quorddb/quord/internal/storage/store/leaves"
 	"github.com/quorddb/quord/internal/storage/store/memkey"
 )
 
 // newOverlay returns an empty Overlay, and a function that applies the Writes 1, 2 and so on.
-func newOverlay(hashed func(first byte) bool) (o *Overlay, write func(ops ...kv.Op)) {
+func newOverlay(kindOf func(first byte) residence.Kind) (o *Overlay, write func(ops ...kv.Op)) {
 	o, number := new(Overlay), uint64(0)
-	o.Init(leaves.New(hashed))
+	o.Init(leaves.New(kindOf))
 	return o, func(ops ...kv.Op) {
 		number++
 		o.Apply(ops, number)
@@ -70,11 +71,13 @@ func (m model) with(c *Changes) model {
 // open, and after a checkpoint. Otherwise a write is lost, or a deleted key returns.
 func TestOverlayAgreesWithAModel(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 1))
-	o, write := newOverlay(func(first byte) bool { return first == 'h' })
+	o, write := newOverlay(func(first byte) residence.Kind {
+		return map[byte]residence.Kind{'h': residence.Kept, 'p': residence.Passing, 't': residence.Timed}[first]
+	})
 	o.SetMinRun(2)
 	var keys []string
-	for i := range 24 {
-		keys = append(keys, fmt.Sprintf("%c0%d%05d", "eh"[i/12], i%12/6, i))
+	for i := range 36 {
+		keys = append(keys, fmt.Sprintf("%c0%d%05d", "eehhpt"[i/6], i%12/6, i))
 	}
 	disk, want := model{}, model{}
 	var diskThen, wantThen model
@@ -120,9 +123,11 @@ func TestOverlayAgreesWithAModel(t *testing.T) {
 			capture = new(o.Capture(number))
 		case draw == 1:
 			disk = disk.with(capture.Changes())
+			floor := o.residents.Floor()
 			o.Release(capture)
 			capture = nil
-			o.residents.Sweep(0, o.residents.Bytes())
+			o.residents.Shed(floor)
+			o.residents.Sweep(0, o.residents.Bytes()*int64(number%2))
 		}
 	}
 }

@@ -22,6 +22,7 @@ type residents struct {
 	// The scratch of Apply.
 	rest    []kv.Op
 	leaving [][]byte
+	deleted [][]byte // the keys whose deletions the table was offered
 	// passed holds hashes of the keys of the rest.
 	passed map[uint64]bool
 }
@@ -31,13 +32,14 @@ const maxScratch = 8192
 
 // reset empties the scratch, or drops it if it is large.
 func (r *residents) reset() {
-	if cap(r.rest) > maxScratch || cap(r.leaving) > maxScratch || len(r.passed) > maxScratch {
-		r.rest, r.leaving, r.passed = nil, nil, nil
+	if cap(r.rest) > maxScratch || cap(r.leaving) > maxScratch || cap(r.deleted) > maxScratch || len(r.passed) > maxScratch {
+		r.rest, r.leaving, r.deleted, r.passed = nil, nil, nil, nil
 	}
 	clear(r.rest)
 	clear(r.leaving)
+	clear(r.deleted)
 	clear(r.passed)
-	r.rest, r.leaving = r.rest[:0], r.leaving[:0]
+	r.rest, r.leaving, r.deleted = r.rest[:0], r.leaving[:0], r.deleted[:0]
 }
 
 // survey reports whether some operations have keys that may be resident, and whether some delete ranges with such keys.
@@ -53,8 +55,8 @@ func (r *residents) survey(ops []kv.Op) (covered, clears bool) {
 }
 
 // divide gives the table the operations that it takes, if mayPut is set. It lists the others in rest, and their resident keys in leaving.
-// Like memtable.apply it works backwards, so that no reader sees an intermediate value.
-func (r *residents) divide(ops []kv.Op, number uint64, mayPut bool) {
+// Like memtable.apply it works backwards, so that no reader sees an intermediate value. top is the newest memtable.
+func (r *residents) divide(ops []kv.Op, number uint64, mayPut bool, top *memtable) {
 	if len(ops) > maxScratch {
 		r.rest = make([]kv.Op, 0, len(ops)) // to grow would take several times as much
 	}
@@ -68,8 +70,7 @@ func (r *residents) divide(ops []kv.Op, number uint64, mayPut bool) {
 			continue
 		}
 		follows := len(r.passed) > 0 && r.passed[memkey.Hash(op.Key)] // a later change of the key is among the rest, so this one must be, too
-		short := op.Kind == kv.Set && op.Make == nil && !op.Loaded && r.Takes(op.Key, len(op.Value))
-		if mayPut && short && !follows && r.Put(op.Key, op.Value, number, op.New) {
+		if mayPut && !follows && r.offer(op, number, top) {
 			continue
 		}
 		standing := r.Inspect(op.Key, number, op.New)
@@ -77,10 +78,9 @@ func (r *residents) divide(ops []kv.Op, number uint64, mayPut bool) {
 			continue
 		}
 		r.rest = append(r.rest, *op)
-		if standing == leaves.Fresh { // for the memtable, the key is new
-			r.rest[len(r.rest)-1].New = true
-		}
 		if standing != leaves.Absent {
+			// The version leaves. If it is a deletion, it may have hidden an old value, so the key is not new for the memtable.
+			r.rest[len(r.rest)-1].New = standing == leaves.Fresh
 			r.leaving = append(r.leaving, op.Key)
 		}
 		if r.passed == nil {
@@ -89,6 +89,23 @@ func (r *residents) divide(ops []kv.Op, number uint64, mayPut bool) {
 		r.passed[memkey.Hash(op.Key)] = true
 	}
 	slices.Reverse(r.rest)
+	for _, key := range r.deleted {
+		r.Settle(key)
+	}
+}
+
+// offer gives the table a change of a key that it Covers, and reports whether the table has taken it.
+func (r *residents) offer(op *kv.Op, number uint64, top *memtable) bool {
+	switch {
+	case op.Loaded:
+		return false
+	case op.Kind == kv.Set:
+		return op.Make == nil && r.Takes(op.Key, len(op.Value)) && r.Put(op.Key, op.Value, number, op.New)
+	case top.has(op.Key): // only a deletion in the memtable frees a long value there
+		return false
+	}
+	r.deleted = append(r.deleted, op.Key)
+	return r.Delete(op.Key, number)
 }
 
 // latest looks up a key of the current state. With plain, the result may be only the length of the value.
