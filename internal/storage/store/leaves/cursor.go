@@ -99,12 +99,16 @@ func (c *Cursor) chooseCells(l *leaf, from uint32) (first, last uint32) {
 			last = first + uint32(width)
 		}
 	}
-	c.limit = min(2*c.limit, maxCells)
+	limit := c.limit
+	c.limit = min(2*limit, maxCells)
 	for _, cell := range l.cells[l.seek(first):] {
 		if cell.position() > last {
 			break
 		}
 		if c.window.mayShow(cell) {
+			if n := len(c.cells); n >= limit && !c.descending && cell.position() > c.cells[n-1].position() { // timed keys lie closer
+				return first, cell.position() - 1
+			}
 			l.prefetchVersion(cell.place())
 			c.cells = append(c.cells, cell)
 		}
