@@ -2,6 +2,7 @@ package store_test
 
 import (
 	"errors"
+	"fmt"
 	"runtime"
 	"testing"
 
@@ -66,6 +67,31 @@ func TestDerivedChangesAreNotJournaled(t *testing.T) {
 				t.Error("the derived change is lost")
 			}
 		})
+	}
+}
+
+// The notes of short-lived keys may be most of a node's memory. They take little more than the keys, and parts that span chunks lose none.
+func TestNotesTakeAboutTheSizeOfTheirKeys(t *testing.T) {
+	const writes, keys, length = 20, 1500, 24
+	h := newHarness(t, store.Config{})
+	defer h.Close()
+	key := func(k int) string { return fmt.Sprintf("%0*d", length, k) }
+	for w := range writes {
+		var ops []kv.Op
+		for k := range keys {
+			ops = append(ops, kv.Op{Kind: kv.Set, Key: []byte(key(w*keys + k))})
+		}
+		h.sync(t, &kv.Write{State: append(ops, kv.Op{Kind: kv.Set, Key: []byte("head")}), Derived: []kv.Derived{{Group: 1, To: keys + 1}}})
+	}
+	if each := h.store.NoteBytes() / (writes * keys); each > length+4 {
+		t.Errorf("the note of a key of %d bytes takes %d", length, each)
+	}
+	h.sync(t, &kv.Write{State: []kv.Op{{Kind: kv.Set, Key: []byte("head")}}})
+	h.Crash(t)
+	for k := range writes * keys {
+		if !h.has(t, key(k)) {
+			t.Fatalf("the derived change of key %d is lost", k)
+		}
 	}
 }
 

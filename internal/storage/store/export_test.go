@@ -56,6 +56,9 @@ func (s *Store) BeginCheckpoint() { s.capture(s.journal.Last) }
 // Backlog returns the size of the journal that a start would replay.
 func (s *Store) Backlog() int64 { return s.backlog.Load() }
 
+// NoteBytes returns the memory of the notes of withheld changes.
+func (s *Store) NoteBytes() int64 { return s.derived.bytes.Load() }
+
 // MaxEffort is the time of evaluation for which the store takes a checkpoint.
 const MaxEffort = maxEffort
 
