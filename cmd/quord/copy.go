@@ -17,6 +17,7 @@ import (
 	"github.com/quorddb/quord/internal/cli/deployment"
 	"github.com/quorddb/quord/internal/cli/migrate"
 	"github.com/quorddb/quord/internal/cli/pattern"
+	"github.com/quorddb/quord/internal/cli/selection"
 	destination "github.com/quorddb/quord/internal/cli/target"
 )
 
@@ -34,7 +35,7 @@ func (a *app) export() *cobra.Command {
 		Args:    args(cobra.ExactArgs(1)),
 	}
 	t := a.targetFlags(cmd)
-	t.databaseFlag(cmd, migrate.AllDatabases, "only the keys of this database, a `number` (-1: all)")
+	t.databaseFlag(cmd, selection.AllDatabases, "only the keys of this database, a `number` (-1: all)")
 	match := matchFlag(cmd, "only keys")
 	cmd.Flags().StringVar(&format, "format", "jsonl", "the file's `format`: jsonl, or rdb, which Redis 7 and Valkey load as their dump.rdb")
 	cmd.Flags().StringVar(&fieldTTL, "field-ttl", "", "with --format rdb, write the expiries of hash fields for this `server`: "+
@@ -57,7 +58,7 @@ func (a *app) export() *cobra.Command {
 		status := newProgress(a.err)
 		defer status.show("")
 		p := migrate.NewProgress(status, status.show)
-		from.Deployment, from.Database = deployment.New(t.login(2)), t.database
+		from.Deployment, from.Database = deployment.New(t.login(2)), selection.Number(t.database)
 		from.Waits, from.Match = status, pattern.NewSet(*match...)
 		defer from.Close()
 		write := func(out io.Writer) error { return export(cmd.Context(), &from, out, p) }
@@ -97,18 +98,20 @@ func (a *app) copied(t *target, what string, p *migrate.Progress, dryRun bool) e
 	copied, omitted := p.Copied(), p.OmittedIndexes()
 	if t.asJSON {
 		err := printJSON(a.out, struct {
-			Keys      int64    `json:"keys"`
-			Same      int64    `json:"same"`
-			Deleted   int64    `json:"deleted"`
-			Refused   int64    `json:"refused"`
-			Expired   int64    `json:"expired,omitempty"`
-			Libraries int64    `json:"libraries,omitempty"`
-			Indexes   int64    `json:"indexes,omitempty"`
-			Omitted   []string `json:"omitted_indexes,omitempty"`
-			DryRun    bool     `json:"dry_run"`
-		}{copied, p.Same, p.Deleted, p.Refused, p.Expired, p.Libraries, p.Indexes, omitted, dryRun})
+			Keys      int64            `json:"keys"`
+			Same      int64            `json:"same"`
+			Deleted   int64            `json:"deleted"`
+			Refused   int64            `json:"refused"`
+			Expired   int64            `json:"expired,omitempty"`
+			Libraries int64            `json:"libraries,omitempty"`
+			Indexes   int64            `json:"indexes,omitempty"`
+			Omitted   []string         `json:"omitted_indexes,omitempty"`
+			DryRun    bool             `json:"dry_run"`
+			Differing []differenceJSON `json:"differing,omitempty"`
+		}{copied, p.Same, p.Deleted, p.Refused, p.Expired, p.Libraries, p.Indexes, omitted, dryRun, differencesJSON(p.Differences)})
 		return errors.Join(err, p.Missing())
 	}
+	a.printDifferences(p)
 	would := ""
 	if dryRun {
 		would = "would have "
@@ -136,16 +139,42 @@ func (a *app) copied(t *target, what string, p *migrate.Progress, dryRun bool) e
 	return errors.Join(err, p.Missing())
 }
 
+// differenceJSON is a key that a dry run would change. Its name has the escapes of the text output.
+type differenceJSON struct {
+	Database int    `json:"db"`
+	Key      string `json:"key"`
+	How      string `json:"how"`
+}
+
+func differencesJSON(all []migrate.Difference) (out []differenceJSON) {
+	for _, d := range all {
+		out = append(out, differenceJSON{d.Database, shownWord([]byte(d.Name)), d.How})
+	}
+	return out
+}
+
+// printDifferences names the first keys that a dry run would change.
+func (a *app) printDifferences(p *migrate.Progress) {
+	for _, d := range differencesJSON(p.Differences) {
+		fmt.Fprintf(a.out, "  %-9s  %s in database %d\n", d.How, d.Key, d.Database)
+	}
+	if more := p.Copied() + p.Deleted - int64(len(p.Differences)); more > 0 && len(p.Differences) > 0 {
+		fmt.Fprintf(a.out, "  and %d more\n", more)
+	}
+}
+
 func (a *app) importKeys() *cobra.Command {
 	var from string
 	var skip int
-	var dryRun, follow, replace, noFunctions, noIndexes bool
+	var dryRun, follow, replace bool
+	var only selection.Keys
 	cmd := &cobra.Command{
 		Use:   "import FILE",
 		Short: "Store keys from a file of `quord export` or of Redis, or from a running Redis server",
 		Long: "Store the keys, functions and indexes from a file of JSON Lines, as `quord export` writes it; - is standard input. Keys that\n" +
 			"have expired since the export are left out. The objects may also stand in one JSON array.\n\n" +
-			"If the chosen databases have keys, the import needs --replace. But the same command continues an interrupted first copy.\n\n" +
+			"If the cluster has keys among the chosen ones, the import needs --replace. But the same command continues an interrupted\n" +
+			"first copy. --match and --into-prefix leave out functions and indexes.\n\n" +
 			"FILE may also be an RDB file, an append-only file or its directory, of Redis or Valkey. Nothing is stored if it is\n" +
 			"damaged. Any file may be compressed with gzip.\n\n" +
 			"With --from, copy those of a running Redis server instead. A node of a Redis Cluster stands for all its masters, and a\n" +
@@ -165,19 +194,22 @@ func (a *app) importKeys() *cobra.Command {
 			"  quord import --from redis://:PASSWORD@10.0.0.5:6379/3  only database 3\n" +
 			"  quord import --from redis://10.0.0.5:6379/0 --db 3     database 0 into database 3\n" +
 			"  quord import --from redis://10.0.0.5:6379 --follow     until programs use the cluster\n" +
+			"  quord import --from redis://10.0.0.5:6379 --match 'shop:*'\n" +
+			"  quord import --from redis://10.0.0.6:6379 --into-prefix mail:\n" +
 			"  quord import --from 'rediss://cache:6379?cacert=ca.pem&cert=me.pem&key=me.key'",
 		Args: args(cobra.MaximumNArgs(1)),
 	}
 	t := a.targetFlags(cmd)
-	t.databaseFlag(cmd, migrate.AllDatabases, "store the keys in this database, a `number`; they are those of the file's only database, "+
-		"or of the one that --from names, or else of this one (-1: each key keeps its database)")
+	t.databaseFlag(cmd, selection.AllDatabases, "store the keys in this database, a `number`; they are those of the file's only database, "+
+		"or of the one that --from names, or else of this one. With --into-db, it only chooses them (-1: each key keeps its database)")
 	cmd.Flags().StringVar(&from, "from", "", "copy the keys of this server, a `URL` such as redis://user:password@host:port/database")
 	cmd.Flags().IntVar(&skip, "skip", 0, "skip this `number` of lines, to continue an import that has failed")
 	cmd.Flags().BoolVar(&follow, "follow", false, "with --from: go on copying what changes there, until Ctrl-C or SIGTERM")
-	cmd.Flags().BoolVar(&replace, "replace", false, "allow databases with keys: the keys of the source overwrite them, and other keys stay")
-	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "change nothing; only compare and count the keys")
-	noFunctionsFlag(cmd, &noFunctions)
-	noIndexesFlag(cmd, &noIndexes)
+	cmd.Flags().BoolVar(&replace, "replace", false, "allow keys among the chosen ones: the keys of the source overwrite them, and other keys stay")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "change nothing; only compare and count the keys, and name the first that differ")
+	noFunctionsFlag(cmd, &only.NoFunctions)
+	noIndexesFlag(cmd, &only.NoIndexes)
+	match, rename := matchFlag(cmd, "only keys"), renamingFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		switch {
 		case (from == "") == (len(args) == 0):
@@ -189,6 +221,16 @@ func (a *app) importKeys() *cobra.Command {
 		case follow && (from == "" || dryRun):
 			return usagef("--follow: want --from too, and no --dry-run")
 		}
+		if only.Match, err = parseMatch(*match); err == nil {
+			err = rename(&only)
+		}
+		if err != nil {
+			return err
+		}
+		var server *client.Login
+		if server, err = a.chooseDatabases(&only, t, cmd.Flags().Changed("db"), from); err != nil {
+			return err
+		}
 		status := newProgress(a.err)
 		defer status.show("")
 		p := migrate.NewProgress(status, status.show)
@@ -198,25 +240,21 @@ func (a *app) importKeys() *cobra.Command {
 		} else if dryRun {
 			login = destination.Looking(login)
 		}
-		to := migrate.NewTarget(login, t.database)
+		to := migrate.NewTarget(login, only)
 		to.DryRun = dryRun
 		defer to.Close()
-		if to.Database == 0 && !cmd.Flags().Changed("db") { // many URLs end in /0 without meaning to choose
-			to.Database = migrate.AllDatabases
-		}
-		file := migrate.File{Path: strings.Join(args, ""), Stdin: a.in, Skip: skip, NoFunctions: noFunctions, NoIndexes: noIndexes}
+		file := migrate.File{Path: strings.Join(args, ""), Stdin: a.in, Skip: skip}
 		origin, run := file.Origin(), func() error { return migrate.Import(cmd.Context(), file, to, p) }
-		if from != "" {
-			source, err := a.sourceAt(from, to.Database)
-			if err != nil {
-				return err
-			}
+		if server != nil {
+			source := &migrate.Source{Deployment: deployment.New(*server), Keys: only}
 			defer source.Close()
-			source.Waits, source.NoFunctions, source.NoIndexes = status, noFunctions, noIndexes
-			origin = migrate.Origin{Name: source.Name(), Database: source.Database}
+			source.Waits, origin = status, migrate.Origin{Name: source.Name()}
 			run = func() error { return importServer(cmd.Context(), source, to, follow, p) }
 		} else if _, err := os.Stat(file.Path); err != nil && file.Path != "-" {
 			return err
+		}
+		if only.ByName() && !(only.NoFunctions && only.NoIndexes) {
+			fmt.Fprintln(status, "quord: with --match or --into-prefix, no functions or indexes are copied")
 		}
 		if err = a.allowImport(cmd.Context(), t, to, origin, replace); err == nil {
 			err = run()
@@ -241,23 +279,45 @@ func (a *app) allowImport(ctx context.Context, t *target, to *migrate.Target, fr
 	case errors.Is(err, migrate.ErrHasKeys):
 		fmt.Fprintf(a.err, "quord: %v\n", err)
 	case replace:
-		return a.confirmFound(ctx, importStep, to.DryRun, func() string { return presentKeys(ctx, t, to.Database) })
+		return a.confirmFound(ctx, importStep, to.DryRun, func() string { return presentKeys(ctx, t, to.Only) })
 	}
 	return nil
 }
 
-// sourceAt returns the source at a URL. database is the one to copy if the URL names none.
-func (a *app) sourceAt(url string, database int) (*migrate.Source, error) {
-	l, named, err := client.ParseAddress(url)
-	if err != nil {
-		return nil, usagef("--from: %w", err)
+// chooseDatabases sets the databases of an import, and returns the server of --from, or nil. given tells that the user has typed --db.
+func (a *app) chooseDatabases(only *selection.Keys, t *target, given bool, from string) (server *client.Login, err error) {
+	database := selection.Number(t.database)
+	if t.database == 0 && !given { // many URLs end in /0 without meaning to choose
+		database = nil
 	}
-	if named {
-		database = l.Database
+	chooses := only.IntoDatabase != nil // --db then names the database of the source
+	switch {
+	case chooses && database != nil && t.named:
+		return nil, usagef("--into-db: --addr names the database %d: want one", t.database)
+	case chooses:
+		only.Database = database
+	case from != "":
+		only.Database, only.IntoDatabase = database, database
+	default:
+		only.IntoDatabase = database
+	}
+	if from == "" {
+		return nil, nil
+	}
+	l, named, err := client.ParseAddress(from)
+	switch {
+	case err != nil:
+		return nil, usagef("--from: %w", err)
+	case named && chooses && database != nil && *database != l.Database:
+		return nil, usagef("--db %d: --from names the database %d: want one", *database, l.Database)
+	case named:
+		only.Database = new(l.Database)
+	case chooses && database == nil:
+		return nil, usagef("--into-db with --from: want --db too, because the keys of two databases may have the same names")
 	}
 	a.warnOfDamage(&l)
 	l.Foreign = true
-	return &migrate.Source{Deployment: deployment.New(l), Database: database}, nil
+	return &l, nil
 }
 
 // importServer copies the keys of a running server.

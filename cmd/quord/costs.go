@@ -15,6 +15,7 @@ import (
 	"github.com/quorddb/quord/internal/cli/bucket"
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/migrate"
+	"github.com/quorddb/quord/internal/cli/selection"
 	"github.com/quorddb/quord/internal/front/usage"
 	"github.com/quorddb/quord/internal/redis/eviction"
 )
@@ -26,9 +27,9 @@ func unknownCost(what string, err error) string {
 	return fmt.Sprintf("%s is unknown: %v", what, err)
 }
 
-// presentKeys names the keys that a copy into a database might overwrite.
-func presentKeys(ctx context.Context, t *target, database int) string {
-	server := migrate.NewTarget(t.login(3), database)
+// presentKeys names the keys that a copy might overwrite.
+func presentKeys(ctx context.Context, t *target, only selection.Keys) string {
+	server := migrate.NewTarget(t.login(3), only)
 	defer server.Close()
 	switch keys, err := server.Keys(ctx); {
 	case err != nil:

@@ -23,22 +23,6 @@ import (
 
 const aboutTime = "TIME is 14:02, \"yesterday 14:02:59\", \"2027-01-05 14:02 UTC\", \"10 minutes ago\" or the like; without a zone it is local."
 
-// selectionFlags adds --match and --db to a verb, and returns the function that checks them.
-func selectionFlags(cmd *cobra.Command) func() (backup.Selection, error) {
-	match := matchFlag(cmd, "only keys")
-	database := cmd.Flags().Int("db", -1, "only the keys of this database, a `number` (-1: all)")
-	return func() (s backup.Selection, err error) {
-		switch {
-		case *database < -1 || *database >= record.Databases:
-			return s, usagef("--db %d: want the number of a database, from 0 to %d", *database, record.Databases-1)
-		case *database >= 0:
-			s.Database = new(uint8(*database))
-		}
-		s.Match, err = parseMatch(*match)
-		return s, err
-	}
-}
-
 // parseMoment parses the value of --at.
 func (a *app) parseMoment(text string, now time.Time) (m archive.Moment, err error) {
 	if strings.EqualFold(strings.TrimSpace(text), "latest") {
@@ -83,24 +67,28 @@ type restoring struct {
 func (a *app) restore() *cobra.Command {
 	r := &restoring{app: a}
 	var at string
-	var abandon, follow, noIndexes bool
+	var abandon, follow, noIndexes, missingOnly bool
 	cmd := &cobra.Command{
 		Use:   "restore SRC",
 		Short: "Store a backup, or any moment since, in a running cluster of any size",
 		Long: "Verify a backup, and then store it in an empty cluster of any size. Start your programs afterwards.\n" +
+			"With --match, --db, --missing-only, --into-db or --into-prefix, programs go on, and only keys and their indexes are restored.\n" +
 			"SRC is one backup, or the DEST of `quord backup`, which stands for the latest one there with all keys.\n" +
 			"If a restore is interrupted, the same command continues it.\n\n" +
 			"--at and --follow need the changes that `quord backup --follow` writes.\n" + aboutTime + "\n\n" + aboutS3,
 		Example: "  quord restore /var/backups/quord\n  quord restore s3://backups/quord --identity key.txt --users --at latest\n" +
-			"  quord restore /var/backups/quord --at 14:02 --match user:7 --db 0 --replace\n  quord restore s3://backups/quord --follow --addr redis:6379",
+			"  quord restore /var/backups/quord --at 14:02 --match user:7 --db 0 --replace\n" +
+			"  quord restore /var/backups/quord --at 14:02 --db 1 --missing-only\n  quord restore /var/backups/quord --db 1 --into-db 9\n" +
+			"  quord restore s3://backups/quord --follow --addr redis:6379",
 		Args: args(cobra.MaximumNArgs(1)),
 	}
 	r.to = a.targetFlags(cmd)
-	open, selection := a.backupSource(cmd), selectionFlags(cmd)
+	open, choose, rename := a.backupSource(cmd), selectionFlags(cmd), renamingFlags(cmd)
 	cmd.Flags().StringVar(&at, "at", "", "restore this `TIME`, the moment before a position of \"quord changes\", or the latest one")
 	cmd.Flags().BoolVar(&follow, "follow", false, "keep a Redis, or some keys of a cluster, at the latest moment until Ctrl-C or SIGTERM. For a whole cluster, use \"quord standby follow\"")
 	cmd.Flags().BoolVar(&r.DryRun, "dry-run", false, "change nothing; only check the files and the cluster, and count the keys")
 	cmd.Flags().BoolVar(&r.Replace, "replace", false, "allow a cluster with keys: overwrite the keys and indexes that the backup has")
+	cmd.Flags().BoolVar(&missingOnly, "missing-only", false, "allow a cluster with keys: store only the keys and indexes that it lacks, also those that programs have deleted")
 	noIndexesFlag(cmd, &noIndexes)
 	cmd.Flags().BoolVar(&r.ShiftTTL, "shift-ttl", false, "give keys the time that they had left at the backup; otherwise they expire when they would have")
 	cmd.Flags().BoolVar(&r.Users, "users", false, "store the users of the backup in the place of those with the same names")
@@ -109,18 +97,26 @@ func (a *app) restore() *cobra.Command {
 	cmd.Flags().BoolVar(&abandon, "abandon", false, "without SRC: give up the unfinished restore or standby; its keys stay")
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		timed := cmd.Flags().Changed("at")
-		r.Only, err = selection()
-		switch r.Only.NoIndexes = noIndexes; {
+		if r.Only, err = choose(); err == nil {
+			err = rename(&r.Only)
+		}
+		switch r.Only.NoIndexes, r.Only.MissingOnly = noIndexes, missingOnly; {
 		case err != nil:
 			return err
+		case r.Only.Into() >= record.Databases && !follow:
+			return usagef("--into-db %d: want the number of a database, from 0 to %d", r.Only.Into(), record.Databases-1)
+		case missingOnly && (r.Replace || follow):
+			return usagef("--missing-only: want none of --replace and --follow")
+		case follow && r.Only.IntoDatabase != nil && r.Only.Database == nil:
+			return usagef("--into-db with --follow: want --db too, because the keys of two databases may have the same names")
 		case abandon == (len(args) == 1):
 			return usagef("want either SRC or --abandon")
 		case abandon && (timed || follow || r.DryRun || !r.Only.All()):
-			return usagef("--abandon: want none of --at, --follow, --dry-run, --match and --db")
+			return usagef("--abandon: want none of --at, --follow, --dry-run, and the flags that choose or rename keys")
 		case r.deleteSurplus && (!follow || !r.Replace):
 			return usagef("--delete-surplus: want --follow and --replace too")
 		case r.keyspaces && (!follow || !r.Only.All()):
-			return usagef("--keyspaces: want --follow too, and neither --match nor --db")
+			return usagef("--keyspaces: want --follow too, and none of the flags that choose or rename keys")
 		case abandon:
 			return a.abandonRestore(cmd, r.to)
 		case follow && (timed || r.ShiftTTL):
@@ -158,14 +154,11 @@ func (r *restoring) confirmReplace(ctx context.Context) error {
 	if !r.Replace {
 		return nil
 	}
-	s, database := restoreStep, migrate.AllDatabases
+	s := restoreStep
 	if r.deleteSurplus {
 		s = surplusStep
 	}
-	if r.Only.Database != nil {
-		database = int(*r.Only.Database)
-	}
-	return r.confirmFound(ctx, s, r.DryRun, func() string { return presentKeys(ctx, r.to, database) })
+	return r.confirmFound(ctx, s, r.DryRun, func() string { return presentKeys(ctx, r.to, r.Only) })
 }
 
 // markWriter binds the restore to the role that the cluster has now. It precedes the reading of the backup, which may take hours.
@@ -256,6 +249,7 @@ type restoredJSON struct {
 	backupJSON
 	Stored    int64            `json:"stored"`
 	Expired   int64            `json:"expired"`
+	Kept      int64            `json:"kept,omitempty"`
 	Scripts   int64            `json:"scripts"`
 	Libraries int64            `json:"libraries"`
 	Indexes   int64            `json:"indexes,omitempty"`
@@ -286,7 +280,7 @@ func (r *restoring) store(ctx context.Context, b *backup.Backup, result restored
 		r.remind(b, done.Differing)
 	}
 	result.Stored, result.Expired, result.Scripts, result.Libraries = done.Stored, done.Expired, done.Scripts, done.Libraries
-	result.Indexes = done.Indexes
+	result.Indexes, result.Kept = done.Indexes, done.Kept
 	if r.DryRun && !r.to.asJSON {
 		for _, k := range done.Examples {
 			fmt.Fprintf(r.out, "  %s in database %d\n", shownWord(k.Name), k.Database)
@@ -354,6 +348,9 @@ func (r *restoring) print(result restoredJSON) error {
 	}
 	if result.Expired > 0 {
 		line += fmt.Sprintf("; %s had expired", plural(result.Expired, "key"))
+	}
+	if result.Kept > 0 {
+		line += fmt.Sprintf("; %s existed and stayed the same", plural(result.Kept, "key"))
 	}
 	_, err := fmt.Fprintln(r.out, line)
 	return err

@@ -13,7 +13,6 @@ import (
 	"github.com/quorddb/quord/internal/cli/archive"
 	"github.com/quorddb/quord/internal/cli/backup"
 	"github.com/quorddb/quord/internal/cli/client"
-	"github.com/quorddb/quord/internal/cli/migrate"
 	"github.com/quorddb/quord/internal/cli/standby"
 	"github.com/quorddb/quord/internal/serving/promotion"
 )
@@ -72,7 +71,7 @@ func (a *app) standbyFollow() *cobra.Command {
 			return err
 		}
 		if d != 0 {
-			err = a.confirmFound(cmd.Context(), discardStep, r.DryRun, func() string { return presentKeys(cmd.Context(), r.to, migrate.AllDatabases) })
+			err = a.confirmFound(cmd.Context(), discardStep, r.DryRun, func() string { return presentKeys(cmd.Context(), r.to, r.Only) })
 			if err != nil {
 				return err
 			}

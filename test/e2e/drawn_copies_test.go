@@ -53,8 +53,11 @@ type draw struct {
 	sourceLimit, targetLimit dataLimit
 	kept, learned, users     bool   // features of the source
 	only                     string // the flag that chooses keys, or ""
-	nodes, tablets           int    // of the target
-	used                     bool   // the target has keys
+	prefix                   string // of --into-prefix, or ""
+	database                 int    // of --into-db, or 0
+	missingOnly              bool
+	nodes, tablets           int  // of the target
+	used                     bool // the target has keys
 	interruption             string
 	abandoned                bool // an interrupted follower does not start again, so the promotion reads the archive
 }
@@ -71,11 +74,21 @@ func newDraw(seed uint64) draw {
 		interruption: oneOf(r, "none", "kill", "ctrl-c", "crash of a node"),
 	}
 	d.abandoned = d.promotes && r.IntN(2) == 0
-	if d.restores && !d.promotes || d.format != "" {
-		d.only = oneOf(r, "", "", "--match", "--db")
+	if d.promotes {
+		return d
 	}
+	d.only, d.prefix = oneOf(r, "", "", "--match", "--db"), oneOf(r, "", "", "", "", "old:", "cache:{old}")
+	if d.only == "--db" {
+		d.database = oneOf(r, 0, 7)
+	}
+	d.missingOnly = d.restores && !d.follows && r.IntN(3) == 0
 	return d
 }
+
+func (d draw) renames() bool { return d.prefix != "" || d.database != 0 }
+
+// whole reports whether the copy has all keys under their own names, and so all else.
+func (d draw) whole() bool { return d.only == "" && !d.renames() && !d.missingOnly }
 
 func (d draw) selection() []string {
 	return map[string][]string{"--match": {"--match", "cache:*", "--match", "jobs:*"}, "--db": {"--db", "0"}}[d.only]
@@ -87,6 +100,21 @@ func (d draw) chooses(key string) bool {
 		return strings.Contains(key, ` "cache:`) || strings.Contains(key, ` "jobs:`)
 	}
 	return d.only == "" || strings.HasPrefix(key, "0 ")
+}
+
+// placed returns the chosen ones of the source's allValues, by their databases and names at the target.
+func (d draw) placed(values map[string]string) map[string]string {
+	chosen := map[string]string{}
+	for key, value := range values {
+		database, name, _ := strings.Cut(key, ` "`)
+		if d.database != 0 {
+			database = fmt.Sprint(d.database)
+		}
+		if d.chooses(key) {
+			chosen[database+` "`+d.prefix+name] = value
+		}
+	}
+	return chosen
 }
 
 // drawnCopy is the run of a draw.
@@ -141,7 +169,7 @@ func (c *drawnCopy) prepare(ctx context.Context) {
 		expect(ctx, c.t, c.from, 0, "exported", export...)
 		c.args = []string{"import", c.place}
 	case !c.restores:
-		c.args = []string{"import", "--from", c.from.Addr}
+		c.args = append([]string{"import", "--from", c.from.Addr}, c.selection()...)
 	case c.promotes:
 		c.args, c.earlier = []string{"standby", "follow", c.place, "--keyspaces"}, map[string]string{}
 		c.addIf(c.used, "--discard-writes")
@@ -158,9 +186,12 @@ func (c *drawnCopy) prepare(ctx context.Context) {
 	}
 	c.addIf(c.follows, "--follow")
 	c.addIf(c.replays && !c.follows, "--at=latest")
-	c.addIf(c.used, "--replace")
+	c.addIf(c.used && !c.renames() && !c.missingOnly, "--replace")
+	c.addIf(c.missingOnly, "--missing-only")
+	c.addIf(c.prefix != "", "--into-prefix="+c.prefix)
+	c.addIf(c.database != 0, fmt.Sprint("--into-db=", c.database))
 	c.addIf(c.restores && c.users, "--users")
-	c.addIf(c.restores && c.follows && c.only == "", "--keyspaces")
+	c.addIf(c.restores && c.follows && c.whole(), "--keyspaces")
 }
 
 func (c *drawnCopy) addIf(wanted bool, flag string) {
@@ -208,7 +239,7 @@ func (c *drawnCopy) copy(ctx context.Context) string {
 // watcher returns a client of the target that gets no LOADING, because it has the mark of a copy.
 func (c *drawnCopy) watcher() *redis.Client {
 	const patience = 20 * time.Second
-	return redis.NewClient(&redis.Options{Addr: c.target.Options().Addr, ReadTimeout: patience, OnConnect: func(ctx context.Context, conn *redis.Conn) error {
+	return redis.NewClient(&redis.Options{Addr: c.target.Options().Addr, DB: c.database, ReadTimeout: patience, OnConnect: func(ctx context.Context, conn *redis.Conn) error {
 		_ = conn.Do(ctx, "QUORD.FOLLOW") // a standby answers with an error, and never with LOADING
 		return nil
 	}})
@@ -222,7 +253,7 @@ func (c *drawnCopy) attempt(ctx context.Context, interruption string) (said stri
 	defer watcher.Close()
 	hasBlobs := len(c.source.Keys(ctx, "cache:blob:*").Val()) > 0                  // a large generated value may have evicted them all
 	for interruption != "none" && hasBlobs && len(written) == 0 && !v.hasEnded() { // each request waits for the busy node
-		written = watcher.Keys(ctx, "cache:blob:*").Val()
+		written = watcher.Keys(ctx, c.prefix+"cache:blob:*").Val()
 	}
 	switch n := c.to.Nodes[0]; interruption {
 	case "kill":
@@ -301,7 +332,7 @@ func (c *drawnCopy) checkUnfinished(ctx context.Context, written []string) {
 	if int(n) != len(written) && !c.targetLimit.evicts() && !c.sourceLimit.evicts() {
 		c.t.Errorf("%d of %d written keys have stayed", n, len(written))
 	}
-	if !c.restores || len(watcher.Keys(ctx, "cache:blob:*").Val()) >= len(c.source.Keys(ctx, "cache:blob:*").Val()) {
+	if !c.restores || len(watcher.Keys(ctx, c.prefix+"cache:blob:*").Val()) >= len(c.source.Keys(ctx, "cache:blob:*").Val()) {
 		return
 	}
 	_, err = c.to.WaitStatus(within(c.t, time.Minute, "a status that tells of the unfinished copy"), c.to.Nodes[0], func(s admin.Status) bool {
@@ -316,19 +347,20 @@ func (c *drawnCopy) checkKeys(ctx context.Context, said string) {
 		c.final = allValues(ctx, c.t, c.source)
 	}
 	got := allValues(ctx, c.t, c.target)
-	source, all, equal := allValues(ctx, c.t, c.source), maps.Clone(got), 0
+	source, final, all, equal := c.placed(allValues(ctx, c.t, c.source)), c.placed(c.final), maps.Clone(got), 0
 	maps.Copy(all, source)
 	maps.Copy(all, c.earlier)
 	for key := range all {
 		want, copied := source[key]
-		if copied = copied && c.chooses(key); !copied {
+		if copied = copied && !(c.missingOnly && c.earlier[key] != ""); !copied {
 			want = c.earlier[key]
 		}
 		switch gone := got[key] == ""; {
-		case source[key] != c.final[key]: // the source has evicted it since, or it has expired
+		case source[key] != final[key]: // the source has evicted it since, or it has expired
 		case got[key] == want && copied:
 			equal++
 		case got[key] == want:
+		case got[key] == source[key] && c.missingOnly && c.targetLimit.evicts(): // the target has evicted its own value first
 		case gone && !copied && (c.targetLimit.evicts() || c.sourceLimit.evicts() && c.follows):
 		case gone && strings.Contains(key, ` "cache:`) && strings.Contains(said, "so it evicts some keys "):
 		default:
@@ -348,13 +380,11 @@ func (c *drawnCopy) checkCluster(ctx context.Context) {
 	if err != nil || slices.Contains(users, "reader") != (c.restores && c.users) {
 		c.t.Errorf("the users are %v, %v", users, err)
 	}
-	if c.only != "" {
-		return
-	}
-	if got, err := c.target.FCallRO(ctx, "f", nil).Result(); got != "called" {
+	hasFunctions := c.whole() || !c.restores && c.only == "--db" && c.prefix == ""
+	if got, err := c.target.FCallRO(ctx, "f", nil).Result(); (got == "called") != hasFunctions {
 		c.t.Errorf("the function answers %v, %v", got, err)
 	}
-	if c.restores && c.kept {
+	if c.restores && c.kept && c.whole() {
 		expect(ctx, c.t, c.to.Nodes[0], 0, "jobs:", "keyspace", "list")
 	}
 }

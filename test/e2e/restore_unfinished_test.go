@@ -41,7 +41,7 @@ func TestSeveralUnfinishedRestores(t *testing.T) {
 	}
 	for _, pattern := range []string{"b*", "bl*"} {
 		expect(ctx, t, s.Node, 0, "no earlier backup is deleted", "backup", s.dest, "--keep", "1")
-		expect(ctx, t, s.Node, 0, "restored 256 keys", "restore", good, "--match", pattern)
+		expect(ctx, t, s.Node, 0, "restored 256 keys", "restore", good, "--match", pattern, "--replace")
 	}
 	expect(ctx, t, s.Node, 0, "deleted 3 older backups", "backup", s.dest, "--keep", "1")
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/quorddb/quord/internal/cli/backup"
 	"github.com/quorddb/quord/internal/cli/bucket"
 	"github.com/quorddb/quord/internal/cli/pattern"
+	"github.com/quorddb/quord/internal/cli/selection"
 	"github.com/quorddb/quord/internal/redis/history"
 )
 
@@ -103,14 +104,14 @@ func TestKeysAndDatabases(t *testing.T) {
 	c.expect(at(swapped), "0:other=o 3:idle=i 3:user:7=d2 ada")
 	c.expect(at(flushed), library+" 3:idle=i 3:user:7=d2 ada")
 	c.expect(Moment{}, library+" 0:late=l bob")
-	for want, only := range map[string]backup.Selection{"0:user:7=d2 ada": {Match: pattern.NewSet("user:*")}, "3:other=o ada": {Database: new(uint8(3))}} {
+	for want, only := range map[string]selection.Keys{"0:user:7=d2 ada": {Match: pattern.NewSet("user:*")}, "3:other=o ada": {Database: new(3)}} {
 		if got, err := restore(t.Context(), c.archive(), at(renamed), only); err != nil || got != want {
 			t.Errorf("got %q, %v; want %q", got, err, want)
 		}
 	}
 	for want, q := range map[string]Query{
-		"RENAME SWAPDB FLUSHDB FLUSHALL": {Only: backup.Selection{Match: pattern.NewSet("user:7")}},
-		"SET SWAPDB FLUSHALL":            {Only: backup.Selection{Database: new(uint8(3))}},
+		"RENAME SWAPDB FLUSHDB FLUSHALL": {Only: selection.Keys{Match: pattern.NewSet("user:7")}},
+		"SET SWAPDB FLUSHALL":            {Only: selection.Keys{Database: new(3)}},
 		"FLUSHALL SET ...":               {Limit: 2},
 		"SWAPDB FLUSHDB ...":             {Limit: 2, Since: time.UnixMilli(swapped.Time)},
 		"SET":                            {Limit: 1, Commands: []string{"set"}, Until: time.UnixMilli(flushed.Time)},
@@ -149,7 +150,7 @@ func TestALongTransaction(t *testing.T) {
 		must(t, os.RemoveAll(b.Path()))
 	}
 	c.refuses(at(long), "after the end of the archive")
-	if got, err := restore(t.Context(), c.archive(), Moment{}, backup.Selection{}); err != nil || got != "0:n=1" && got != "" {
+	if got, err := restore(t.Context(), c.archive(), Moment{}, selection.Keys{}); err != nil || got != "0:n=1" && got != "" {
 		t.Errorf("the latest moment has %q, %v", got, err)
 	}
 }

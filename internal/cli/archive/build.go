@@ -13,6 +13,7 @@ import (
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cli/backup"
 	"github.com/quorddb/quord/internal/cli/scratch"
+	"github.com/quorddb/quord/internal/cli/selection"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/history"
 	"github.com/quorddb/quord/internal/redis/parts"
@@ -38,7 +39,7 @@ func (b *Built) Omitted() error {
 }
 
 // Build returns a backup with the chosen keys at the moment.
-func (p *Plan) Build(ctx context.Context, only backup.Selection, progress backup.Progress) (_ *Built, err error) {
+func (p *Plan) Build(ctx context.Context, only selection.Keys, progress backup.Progress) (_ *Built, err error) {
 	b, err := newBuilder(p, only, progress, func(scratch.Spoiled) {}) // a later change may replace the key
 	if err != nil {
 		return nil, err
@@ -64,7 +65,7 @@ func (p *Plan) Build(ctx context.Context, only backup.Selection, progress backup
 type builder struct {
 	*Plan
 	backup.Progress
-	only backup.Selection
+	only selection.Keys
 
 	// The first pass sets these.
 	touched  nameSet
@@ -81,7 +82,7 @@ type builder struct {
 const flushed = -1
 
 // newBuilder returns a builder, whose keep the caller sets. found is that of scratch.Server.Tolerate.
-func newBuilder(p *Plan, only backup.Selection, progress backup.Progress, found func(scratch.Spoiled)) (*builder, error) {
+func newBuilder(p *Plan, only selection.Keys, progress backup.Progress, found func(scratch.Spoiled)) (*builder, error) {
 	store, err := scratch.OpenForReplay()
 	if err != nil {
 		return nil, err
@@ -282,7 +283,7 @@ func load(store *scratch.Server, item parts.Item) error {
 // add adds an item to the result, if it is chosen and not spoiled.
 func (b *builder) add(ctx context.Context, item parts.Item) error {
 	if item.Kind == parts.KeyItem {
-		if k, err := item.Key(); err != nil || !b.only.Has(k) || b.store.IsSpoiled(int(k.Database), string(k.Name)) {
+		if k, err := item.Key(); err != nil || !b.only.Has(int(k.Database), k.Name) || b.store.IsSpoiled(int(k.Database), string(k.Name)) {
 			return err
 		}
 	}

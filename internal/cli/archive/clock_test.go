@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorddb/quord/internal/cli/backup"
 	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/cli/selection"
 	"github.com/quorddb/quord/internal/redis/history"
 )
 
@@ -55,7 +56,7 @@ func (m *counterMirror) Copy(ctx context.Context, s *State) error {
 }
 
 func (*counterMirror) Finish(context.Context, *State) error { return nil }
-func (*counterMirror) Only() backup.Selection               { return backup.Selection{} }
+func (*counterMirror) Only() selection.Keys                 { return selection.Keys{} }
 func (*counterMirror) Cluster() string                      { return "" }
 func (*counterMirror) IsTemporary(error) bool               { return false }
 

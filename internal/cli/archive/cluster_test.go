@@ -19,6 +19,7 @@ import (
 	"github.com/quorddb/quord/internal/cli/backup"
 	"github.com/quorddb/quord/internal/cli/bucket"
 	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/cli/selection"
 	"github.com/quorddb/quord/internal/redis/history"
 	"github.com/quorddb/quord/internal/redis/parts"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -285,7 +286,7 @@ func (c *fakeCluster) archive() *Archive {
 }
 
 // restore returns the items of a moment in short, such as "0:name=value".
-func restore(ctx context.Context, a *Archive, m Moment, only backup.Selection) (string, error) {
+func restore(ctx context.Context, a *Archive, m Moment, only selection.Keys) (string, error) {
 	p, err := a.Plan(ctx, m, io.Discard)
 	if err != nil {
 		return "", err
@@ -327,7 +328,7 @@ func before(t history.Transaction) Moment { return Moment{Before: &t.Position} }
 // expect checks the items of a moment.
 func (c *fakeCluster) expect(m Moment, want string) {
 	c.t.Helper()
-	if got, err := restore(c.t.Context(), c.archive(), m, backup.Selection{}); err != nil || got != want {
+	if got, err := restore(c.t.Context(), c.archive(), m, selection.Keys{}); err != nil || got != want {
 		c.t.Errorf("the moment %v before %v has %q, %v; want %q", m.Time.UnixMilli(), m.Before, got, err, want)
 	}
 }
@@ -335,7 +336,7 @@ func (c *fakeCluster) expect(m Moment, want string) {
 // refuses checks that a moment has an error with some texts.
 func (c *fakeCluster) refuses(m Moment, want ...string) {
 	c.t.Helper()
-	got, err := restore(c.t.Context(), c.archive(), m, backup.Selection{})
+	got, err := restore(c.t.Context(), c.archive(), m, selection.Keys{})
 	for _, text := range want {
 		if err == nil || !strings.Contains(err.Error(), text) {
 			c.t.Errorf("got %q, %v; want an error with %q", got, err, text)

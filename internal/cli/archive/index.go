@@ -132,7 +132,7 @@ func (q *Query) candidates(entries []byte) (map[int64]bool, error) {
 		chosen := q.Only.All() || keys == 0 && !isOfLedger(&c) // such as a flush, or a command that the follower did not know
 		for range keys {
 			key := r.Blob()
-			chosen = chosen || q.Only.HasDatabase(c.Database) && q.Only.Matches(key)
+			chosen = chosen || q.Only.HasDatabase(int(c.Database)) && q.Only.Matches(key)
 		}
 		if chosen && q.hasName(&c) {
 			numbers[number] = true

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorddb/quord/internal/cli/backup"
+	"github.com/quorddb/quord/internal/cli/selection"
 	"github.com/quorddb/quord/internal/redis/history"
 )
 
@@ -34,9 +34,9 @@ func TestIndexesOfAMoment(t *testing.T) {
 		c.expect(at(all[i]), step.want)
 	}
 	for _, choice := range []struct {
-		only backup.Selection
+		only selection.Keys
 		has  bool
-	}{{backup.Selection{Database: new(uint8(0))}, true}, {backup.Selection{Database: new(uint8(3))}, false}, {matching("*"), false}} {
+	}{{selection.Keys{Database: new(0)}, true}, {selection.Keys{Database: new(3)}, false}, {matching("*"), false}} {
 		moment, err := restore(t.Context(), c.archive(), before(all[3]), choice.only)
 		must(t, err)
 		listed, q := 0, Query{Only: choice.only, Commands: []string{"ft.alter"}}

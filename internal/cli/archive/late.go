@@ -5,7 +5,7 @@ import (
 	"io"
 	"slices"
 
-	"github.com/quorddb/quord/internal/cli/backup"
+	"github.com/quorddb/quord/internal/cli/selection"
 	"github.com/quorddb/quord/internal/redis/history"
 )
 
@@ -29,7 +29,7 @@ const (
 type lateChanges struct {
 	limit int64            // the time
 	end   history.Position // of the first transaction after limit
-	only  backup.Selection
+	only  selection.Keys
 	exact bool // the times are a serial order
 	// newest is the highest time of the transactions from end on.
 	newest int64

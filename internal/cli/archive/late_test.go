@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorddb/quord/internal/cli/backup"
 	"github.com/quorddb/quord/internal/cli/pattern"
 	"github.com/quorddb/quord/internal/cli/scratch"
+	"github.com/quorddb/quord/internal/cli/selection"
 	"github.com/quorddb/quord/internal/redis/history"
 	"github.com/quorddb/quord/internal/redis/parts"
 )
@@ -124,4 +124,4 @@ func TestASearchDuringAnOutage(t *testing.T) {
 	}
 }
 
-func matching(text string) backup.Selection { return backup.Selection{Match: pattern.NewSet(text)} }
+func matching(text string) selection.Keys { return selection.Keys{Match: pattern.NewSet(text)} }

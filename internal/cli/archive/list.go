@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorddb/quord/internal/cli/backup"
 	"github.com/quorddb/quord/internal/cli/bucket"
+	"github.com/quorddb/quord/internal/cli/selection"
 	"github.com/quorddb/quord/internal/redis/history"
 )
 
@@ -19,7 +20,7 @@ type Query struct {
 	// Since and Until bound their times, unless they are zero.
 	Since, Until time.Time
 	// Only chooses their keys. A flush or a SWAPDB counts as a change of all keys in its databases.
-	Only backup.Selection
+	Only selection.Keys
 	// Commands are their names; empty means all.
 	Commands []string
 	// Limit is their highest number; 0 means none. With Since the first ones are taken, and otherwise the last ones.
@@ -53,14 +54,14 @@ func (q *Query) has(c *history.Command) bool {
 	case isOfIndexes(c):
 		return q.Only.HasIndexes()
 	case is(c, "FLUSHDB"):
-		return q.Only.HasDatabase(c.Database)
+		return q.Only.HasDatabase(int(c.Database))
 	case is(c, "SWAPDB"):
 		return slices.ContainsFunc(c.Args[1:], func(word []byte) bool {
 			n, _ := strconv.ParseUint(string(word), 10, 8) // the cluster has accepted it
-			return q.Only.HasDatabase(uint8(n))
+			return q.Only.HasDatabase(int(n))
 		})
 	}
-	return q.Only.HasDatabase(c.Database) && slices.ContainsFunc(keysOf(c), q.Only.Matches)
+	return q.Only.HasDatabase(int(c.Database)) && slices.ContainsFunc(keysOf(c), q.Only.Matches)
 }
 
 // of returns the chosen changes of a file.

@@ -13,6 +13,7 @@ import (
 	"github.com/quorddb/quord/internal/cli/backup"
 	"github.com/quorddb/quord/internal/cli/bucket"
 	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/cli/selection"
 	"github.com/quorddb/quord/internal/redis/history"
 )
 
@@ -280,11 +281,11 @@ func (s *survey) planBefore(ctx context.Context, at history.Position) (*Plan, er
 
 // each calls visit for each file, with those of its transactions that the backup lacks and that lie before the moment.
 func (p *Plan) each(ctx context.Context, visit func(*loaded) error) error {
-	return p.eachFor(ctx, backup.Selection{}, io.Discard, visit)
+	return p.eachFor(ctx, selection.Keys{}, io.Discard, visit)
 }
 
 // eachFor is each for a caller that needs only some keys. The last file that it visits also gets their late changes.
-func (p *Plan) eachFor(ctx context.Context, only backup.Selection, log io.Writer, visit func(*loaded) error) error {
+func (p *Plan) eachFor(ctx context.Context, only selection.Keys, log io.Writer, visit func(*loaded) error) error {
 	good := int64(0)      // the end of the last whole file
 	var late *lateChanges // nil up to the moment
 	var last *loaded      // the file in which late begins

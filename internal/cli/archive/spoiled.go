@@ -4,19 +4,19 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/quorddb/quord/internal/cli/backup"
 	"github.com/quorddb/quord/internal/cli/scratch"
+	"github.com/quorddb/quord/internal/cli/selection"
 )
 
 // maxNamed bounds the spoiled keys that an error names.
 const maxNamed = 1000
 
 // isChosen reports whether a selection has a spoiled key.
-func isChosen(only backup.Selection, s scratch.Spoiled) bool {
+func isChosen(only selection.Keys, s scratch.Spoiled) bool {
 	if s.Database == scratch.Indexes {
 		return only.HasIndexes()
 	}
-	return only.All() || s.Database != scratch.Functions && only.HasDatabase(uint8(s.Database)) && only.Match.Choose([]byte(s.Key))
+	return only.All() || s.Database != scratch.Functions && only.HasDatabase(s.Database) && only.Match.Choose([]byte(s.Key))
 }
 
 // spoiledError returns an error that names spoiled keys and what follows for them, or nil if there are none.

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorddb/quord/internal/cli/backup"
 	"github.com/quorddb/quord/internal/cli/scratch"
+	"github.com/quorddb/quord/internal/cli/selection"
 	"github.com/quorddb/quord/internal/redis/history"
 )
 
@@ -26,7 +26,7 @@ func TestAChangeThatCannotBeReplayed(t *testing.T) {
 			all = append(all, c.write(0, strings.Split(step.commands, ",")...))
 		}
 	})
-	check := func(m Moment, only backup.Selection, want string) {
+	check := func(m Moment, only selection.Keys, want string) {
 		t.Helper()
 		p, err := c.archive().Plan(t.Context(), m, io.Discard)
 		must(t, err)
@@ -43,7 +43,7 @@ func TestAChangeThatCannotBeReplayed(t *testing.T) {
 	}
 	for i, step := range steps {
 		c.expect(at(all[i]), step.keys)
-		check(at(all[i]), backup.Selection{}, step.spoiled)
+		check(at(all[i]), selection.Keys{}, step.spoiled)
 	}
 	check(at(all[1]), matching("good"), "")
 	check(at(all[1]), matching("moved"), "3:moved ")

@@ -12,6 +12,7 @@ import (
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/keycopy"
 	"github.com/quorddb/quord/internal/cli/scratch"
+	"github.com/quorddb/quord/internal/cli/selection"
 	"github.com/quorddb/quord/internal/redis/history"
 	"github.com/quorddb/quord/internal/redis/parts"
 	"github.com/quorddb/quord/internal/redis/record"
@@ -27,7 +28,7 @@ type Mirror interface {
 	// Cluster returns the id of the server's cluster, or "" if it is not Quord.
 	Cluster() string
 	// Only returns the keys that the server gets.
-	Only() backup.Selection
+	Only() selection.Keys
 }
 
 // State is one moment of the source. It is valid during a call of a Mirror.

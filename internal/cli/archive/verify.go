@@ -11,6 +11,7 @@ import (
 	"github.com/quorddb/quord/internal/cli/backup"
 	"github.com/quorddb/quord/internal/cli/bucket"
 	"github.com/quorddb/quord/internal/cli/scratch"
+	"github.com/quorddb/quord/internal/cli/selection"
 	"github.com/quorddb/quord/internal/redis/parts"
 )
 
@@ -134,7 +135,7 @@ func lacksRoom(err error) bool {
 
 // replay is like Plan.Build, and rehearses the restore of the changed keys. A later backup has the other keys too.
 func (v *verifier) replay(ctx context.Context, p *Plan) (err error) {
-	b, err := newBuilder(p, backup.Selection{}, v.Progress, func(s scratch.Spoiled) {
+	b, err := newBuilder(p, selection.Keys{}, v.Progress, func(s scratch.Spoiled) {
 		if !v.known[s] && len(v.spoiled) < maxNamed {
 			v.known[s], v.spoiled = true, append(v.spoiled, s)
 		}

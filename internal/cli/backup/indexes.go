@@ -32,35 +32,66 @@ func (c *Content) addIndexes(item parts.Item) error {
 	return nil
 }
 
-// planIndexes returns the commands that give the cluster the indexes and aliases of the content, or why it cannot get them.
-func (r *restoring) planIndexes(ctx context.Context, c *Content) (commands [][]string, err error) {
-	if c.Indexes == 0 {
-		return nil, nil
-	}
-	const advice = "--no-indexes restores the rest"
-	if err := r.format.Require(format.Search, "a backup with indexes"); err != nil {
-		return nil, fmt.Errorf("%w; or %s", err, advice)
-	}
-	if err := r.format.AtLeast(c.indexes.Needs(), "an option of an index in the backup"); err != nil {
-		return nil, fmt.Errorf("%w; or %s", err, advice)
-	}
-	var present *catalog.Catalog
+const indexAdvice = "--no-indexes restores the rest"
+
+func (r *restoring) askIndexes(ctx context.Context) (present *catalog.Catalog, err error) {
 	reply, err := r.cluster.Do(ctx, "QUORD.INDEXES")
 	if err == nil {
 		present, err = keycopy.ParseIndexes(reply)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read the indexes of the cluster (%s): %w", advice, err)
+		return nil, fmt.Errorf("read the indexes of the cluster (%s): %w", indexAdvice, err)
+	}
+	return present, nil
+}
+
+// spareIndexes takes those indexes out of the content whose name or alias the cluster uses already.
+func (r *restoring) spareIndexes(ctx context.Context, c *Content) error {
+	if c.Indexes == 0 {
+		return nil
+	}
+	present, err := r.askIndexes(ctx)
+	if err != nil {
+		return err
+	}
+	backed := c.indexes
+	c.indexes = backed.Without(func(name string) bool {
+		return slices.ContainsFunc(append(backed.AliasesOf(name), name), func(word string) bool { return present.Resolve(word) != nil })
+	})
+	for _, name := range backed.Names() {
+		own := backed.Without(func(other string) bool { return other != name })
+		if c.indexes.Find(name) == nil && len(present.Commands(present.Merge(own))) > 0 {
+			fmt.Fprintf(r.Log, "quord: warning: the index %.64q is not restored, because the cluster defines its name or alias in another way\n", name)
+		}
+	}
+	c.Indexes = int64(len(c.indexes.Indexes))
+	return nil
+}
+
+// planIndexes returns the commands that give the cluster the indexes and aliases of the content, or why it cannot get them.
+func (r *restoring) planIndexes(ctx context.Context, c *Content) (commands [][]string, err error) {
+	if c.Indexes == 0 {
+		return nil, nil
+	}
+	if err := r.format.Require(format.Search, "a backup with indexes"); err != nil {
+		return nil, fmt.Errorf("%w; or %s", err, indexAdvice)
+	}
+	if err := r.format.AtLeast(c.indexes.Needs(), "an option of an index in the backup"); err != nil {
+		return nil, fmt.Errorf("%w; or %s", err, indexAdvice)
+	}
+	present, err := r.askIndexes(ctx)
+	if err != nil {
+		return nil, err
 	}
 	commands = present.Commands(present.Merge(c.indexes))
 	for _, words := range commands {
 		if kind := lostBy[words[0]]; kind != "" && !r.Replace {
 			return nil, fmt.Errorf("the cluster has the %s %.64q, and the backup defines this name in another way: want --replace to overwrite it; or %s",
-				kind, words[1], advice)
+				kind, words[1], indexAdvice)
 		}
 	}
 	if _, err := present.After(commands); err != nil {
-		return nil, fmt.Errorf("the indexes of the backup do not fit beside those of the cluster (%s): %w", advice, err)
+		return nil, fmt.Errorf("the indexes of the backup do not fit beside those of the cluster (%s): %w", indexAdvice, err)
 	}
 	return commands, nil
 }

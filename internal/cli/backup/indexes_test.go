@@ -9,6 +9,7 @@ import (
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/cli/bucket"
 	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/cli/selection"
 	"github.com/quorddb/quord/internal/redis/parts"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/redis/search/catalog"
@@ -73,9 +74,9 @@ func TestARestoreOfIndexes(t *testing.T) {
 		{present: other + "; FT.ALIASADD live z", problem: `the alias "live"`},
 		{present: "FT.CREATE a SCHEMA t TEXT; FT.CREATE live SCHEMA t TAG", RestoreOptions: RestoreOptions{Replace: true}, want: backed},
 		{old: true, problem: "--no-indexes restores the rest"},
-		{old: true, RestoreOptions: RestoreOptions{Only: Selection{NoIndexes: true}}},
-		{RestoreOptions: RestoreOptions{Only: Selection{Database: new(uint8(0))}}, want: backed},
-		{RestoreOptions: RestoreOptions{Only: Selection{Database: new(uint8(1))}}},
+		{old: true, RestoreOptions: RestoreOptions{Only: selection.Keys{NoIndexes: true}}},
+		{RestoreOptions: RestoreOptions{Only: selection.Keys{Database: new(0)}}, want: backed},
+		{RestoreOptions: RestoreOptions{Only: selection.Keys{Database: new(1)}}},
 		{RestoreOptions: RestoreOptions{Only: keysOf("")}},
 		{RestoreOptions: RestoreOptions{DryRun: true}},
 	} {

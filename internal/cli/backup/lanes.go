@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cli/client"
 )
 
@@ -31,6 +32,7 @@ type flight struct {
 // dispatch begins to execute the batch, or executes it if its order matters.
 func (s *storer) dispatch(ctx context.Context) error {
 	ordered := slices.ContainsFunc(s.batch, func(w write) bool { return w.key.Part == nil })
+	s.sortBySlot()
 	for !ordered && s.isFull(s.destination()) {
 		if err := s.land(ctx); err != nil {
 			return err
@@ -44,6 +46,20 @@ func (s *storer) dispatch(ctx context.Context) error {
 	s.flights = append(s.flights, f)
 	go f.run(ctx)
 	return nil
+}
+
+// sortBySlot puts the keys of each tablet next to each other again, after a prefix has changed their slots. A node waits for the writes to
+// one tablet before it sends those to the next. All keys of the batch then count as one position of the backup.
+func (s *storer) sortBySlot() {
+	if s.Only.IntoPrefix == "" || len(s.batch) == 0 {
+		return
+	}
+	last := s.batch[len(s.batch)-1]
+	for i := range s.batch {
+		w := &s.batch[i]
+		w.chunk, w.item, w.slot = last.chunk, last.item, int(slot.Of(w.key.Name))
+	}
+	slices.SortFunc(s.batch, func(a, b write) int { return cmp.Or(cmp.Compare(a.key.Database, b.key.Database), a.slot-b.slot) })
 }
 
 // destination returns the address to which the batch goes.
@@ -128,7 +144,7 @@ func (s *storer) land(ctx context.Context) error {
 	if f.replies != nil {
 		s.flights, s.idle = s.flights[1:], append(s.idle, f.lane)
 		for i := range f.batch {
-			f.batch[i].count(&s.done, f.replies[i])
+			s.count(&f.batch[i], f.replies[i])
 		}
 		s.note(ctx, f.bytes)
 		return nil

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
@@ -21,12 +20,16 @@ import (
 // storedSize returns a generous estimate of the bytes that a part adds to the data of a cluster.
 func storedSize(k parts.Key) int64 { return 2*int64(len(k.Name)+len(k.Part)) + 64 }
 
-// askForLeeway notes in the record how far the restore may exceed limits. That is always allowed for keyspaces. The cluster's maxmemory
-// protects its disks, so it gives way only if the cluster will have the same data as the source, whose limit was not higher.
+// askForLeeway notes in the record how far the restore may exceed limits. That is allowed for keyspaces, unless the keys are renamed.
+// The cluster's maxmemory protects its disks, so it gives way only if the cluster will have the same data as the source, whose limit was
+// not higher.
 func (r *restoring) askForLeeway(c *Content, maxMemory int64) {
 	atSource, _ := strconv.ParseInt(r.backup.Settings["maxmemory"], 10, 64) // 0 if it is unknown
 	beganEmpty := r.keys == 0 || r.done.ClusterExcess > 0
 	r.done.KeyspaceExcess, r.done.ClusterExcess = c.size, 0
+	if r.Only.Renames() {
+		r.done.KeyspaceExcess = 0
+	}
 	if r.Only.All() && beganEmpty && atSource > 0 && atSource <= maxMemory {
 		r.done.ClusterExcess = c.size
 	}
@@ -154,22 +157,16 @@ func (r *restoring) checkLimits(ctx context.Context, c *Content, others int64) e
 		return err
 	}
 	return r.checkPresence(ctx, func(key parts.Key) bool {
-		return r.evicts || slices.ContainsFunc(caches, func(k admin.Keyspace) bool {
-			return k.DB == int(key.Database) || k.Prefix != "" && strings.HasPrefix(string(key.Name), k.Prefix)
-		})
+		return r.evicts || slices.ContainsFunc(caches, func(k admin.Keyspace) bool { return contains(k, key) })
 	})
 }
 
 // checkPresence returns an error if the cluster lacks a restored key that it may have evicted.
 func (r *restoring) checkPresence(ctx context.Context, evictable func(parts.Key) bool) error {
 	p := presence{cluster: r.cluster}
-	_, err := r.backup.read(ctx, r.Only, r.meter("looking for evicted keys", 0, r.backup.Keys), func(item parts.Item) error {
-		if item.Kind != parts.KeyItem {
+	err := r.eachChosen(ctx, "looking for evicted keys", func(k parts.Key) error {
+		if !evictable(k) {
 			return nil
-		}
-		k, err := item.Key()
-		if err != nil || !r.Only.Has(k) || !evictable(k) {
-			return err
 		}
 		part, err := parts.Parse(k.Part)
 		if err != nil || !part.Last || r.mayHaveExpired(&part) {
@@ -183,7 +180,11 @@ func (r *restoring) checkPresence(ctx context.Context, evictable func(parts.Key)
 	if err != nil || p.absent == 0 {
 		return err
 	}
-	return fmt.Errorf("the cluster has evicted %d of the restored keys, or a program has deleted them: raise maxmemory. Among them:%s", p.absent, p.named)
+	named := ""
+	for _, k := range p.examples {
+		named += "\n  " + describe(k)
+	}
+	return fmt.Errorf("the cluster has evicted %d of the restored keys, or a program has deleted them: raise maxmemory. Among them:%s", p.absent, named)
 }
 
 // mayHaveExpired reports whether the expiry of a key, or of all fields in its last part, can explain its absence.
@@ -203,10 +204,10 @@ func (r *restoring) mayHaveExpired(p *parts.Part) bool {
 
 // presence counts the keys that a cluster lacks.
 type presence struct {
-	cluster *target.Quord
-	batch   []write
-	absent  int
-	named   string // a line for each of the first ones
+	cluster         *target.Quord
+	batch           []write
+	absent, present int64
+	examples        []parts.Key // the first absent ones
 }
 
 func (p *presence) add(ctx context.Context, k parts.Key) error {
@@ -224,18 +225,20 @@ func (p *presence) flush(ctx context.Context) error {
 	}
 	commands, asked := pipeline(p.batch)
 	p.batch = nil
-	replies, err := p.cluster.Exchange(ctx, commands)
+	replies, err := read(ctx, p.cluster, commands)
+	if err != nil {
+		return fmt.Errorf("look for absent keys: %w", err)
+	}
 	for i, reply := range replies {
-		if refusal, refused := reply.(client.ReplyError); refused {
-			return fmt.Errorf("look for evicted keys: %w", refusal)
-		}
-		if reply != int64(0) {
-			continue
-		}
-		p.absent++
-		if p.absent <= maxExamples {
-			p.named += "\n  " + describe(asked[i].key)
+		switch reply {
+		case int64(1):
+			p.present++
+		case int64(0):
+			p.absent++
+			if p.absent <= maxExamples {
+				p.examples = append(p.examples, asked[i].key)
+			}
 		}
 	}
-	return err
+	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/cli/selection"
 	"github.com/quorddb/quord/internal/cli/target"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
@@ -25,8 +26,8 @@ type RestoreOptions struct {
 	ShiftTTL bool
 	// Users stores the users of the backup in the place of those with the same names.
 	Users bool
-	// Only chooses the keys.
-	Only Selection
+	// Only chooses the keys, and their places.
+	Only selection.Keys
 	// Typed is the moment of a Draft as the user has typed it, or empty.
 	Typed string
 	// DryRun ends the restore after its checks, before the first write.
@@ -39,6 +40,8 @@ type Restored struct {
 	*Content
 	// Stored and Expired count the keys of the backup, also those of an earlier run that was interrupted.
 	Stored, Expired int64
+	// Kept counts the keys that a restore of some keys has left as they were in the cluster.
+	Kept int64
 	// Others is about the number of keys that the cluster has besides. It is 0 after a restore of some keys.
 	Others int64
 	// Differing holds the settings in which the cluster differs from the backup.
@@ -61,7 +64,7 @@ func (b *Backup) Restore(ctx context.Context, node client.Login, o RestoreOption
 	if err := r.findStart(ctx); err != nil { // so that a refusal does not take hours
 		return nil, err
 	}
-	content, err := b.read(ctx, o.Only, o.meter("verifying", 0, b.Keys), nil)
+	content, err := r.verify(ctx)
 	if err == nil {
 		err = r.findStart(ctx)
 	}
@@ -77,6 +80,9 @@ func (b *Backup) Restore(ctx context.Context, node client.Login, o RestoreOption
 	if err == nil {
 		err = r.checkLedgers(ctx, content)
 	}
+	if err == nil && o.Only.MissingOnly {
+		err = r.spareIndexes(ctx, content)
+	}
 	if err == nil {
 		_, err = r.planIndexes(ctx, content)
 	}
@@ -88,6 +94,12 @@ func (b *Backup) Restore(ctx context.Context, node client.Login, o RestoreOption
 		return nil, fmt.Errorf("%w\nnothing was written", err)
 	}
 	restored := &Restored{Content: content, Expired: content.dead, Differing: differing(b.Settings, settings)}
+	if o.DryRun && o.Only.MissingOnly {
+		if err := r.countMissing(ctx, restored); err != nil {
+			return nil, err
+		}
+		return restored, nil
+	}
 	if o.DryRun {
 		if !o.ShiftTTL {
 			restored.Expired += content.expired
@@ -105,14 +117,15 @@ func (b *Backup) Restore(ctx context.Context, node client.Login, o RestoreOption
 	if err := r.storeAll(ctx, content.Keys); err != nil {
 		return nil, err
 	}
-	restored.Stored, restored.Expired = r.done.Stored, restored.Expired+r.done.Expired
+	restored.Stored, restored.Expired, restored.Kept = r.done.Stored, restored.Expired+r.done.Expired, r.kept
 	return restored, r.finish(ctx, restored)
 }
 
 // finish follows the last key. After an error the restore stays unfinished, so that the same command tries the rest again.
-func (r *restoring) finish(ctx context.Context, restored *Restored) error {
-	keys, err := CountKeys(ctx, r.cluster)
+func (r *restoring) finish(ctx context.Context, restored *Restored) (err error) {
 	if r.Only.All() {
+		var keys int64
+		keys, err = CountKeys(ctx, r.cluster)
 		restored.Others = max(keys-r.done.Stored, 0)
 	}
 	err = errors.Join(err, r.createIndexes(ctx, restored.Content))
@@ -143,7 +156,7 @@ func (b *Backup) CheckTarget(ctx context.Context, node client.Login, o RestoreOp
 	if err := c.Ask(ctx, &s, "QUORD.STATUS"); err != nil {
 		return err
 	}
-	if u := o.Only.among(s.Backups.Restore); u != nil && strings.HasPrefix(u.Name, b.Name+atMoment) {
+	if u := among(o.Only, s.Backups.Restore); u != nil && strings.HasPrefix(u.Name, b.Name+atMoment) {
 		return nil // only the draft tells whether it continues that one
 	}
 	like := *b
@@ -205,7 +218,9 @@ type restoring struct {
 	backup   *Backup
 	cluster  *target.Quord
 	began    time.Time
-	keys     int64         // of the cluster, before this run
+	keys     int64         // of the cluster, before this run; only a restore of all keys counts them
+	isEmpty  bool          // a restore of some keys has looked for those of its selection, and found none
+	kept     int64         // see Restored.Kept
 	format   format.Number // of the cluster
 	evicts   bool          // the cluster has a maxmemory and a policy of eviction
 	maxValue int           // of the cluster
@@ -226,39 +241,56 @@ func (r *restoring) findStart(ctx context.Context) error {
 	if err := r.checkChoice(s.Backups.Restore); err != nil {
 		return err
 	}
+	if err := checkBeside(r.Only, s.Backups.Restore); err != nil {
+		return err
+	}
+	r.memory, r.format = s.CommandMemory, format.Number(s.Upgrade.Format)
+	name := r.backup.Name + markOf(r.Only)
+	if r.Replace && !r.Only.All() {
+		name += replacing
+	}
+	r.done = admin.Restore{Name: name + r.typedMark(), Chunks: len(r.backup.Chunks), ShiftTTL: r.ShiftTTL}
+	if !r.Only.All() {
+		return r.findStartOfSome(ctx, s.Backups.Restore)
+	}
 	keys, err := CountKeys(ctx, r.cluster)
 	if err != nil {
 		return err
 	}
-	r.keys, r.memory, r.format = keys, s.CommandMemory, format.Number(s.Upgrade.Format)
-	r.done = admin.Restore{Name: r.backup.Name + r.Only.mark() + r.typedMark(), Chunks: len(r.backup.Chunks), ShiftTTL: r.ShiftTTL}
-	earlier := cmp.Or(r.Only.among(s.Backups.Restore), s.Backups.Restore)
-	r.done.Loading = r.Only.All() && r.format.Has(format.LoadingRestores) && (keys == 0 || earlier.IsLoading())
-	refusal := r.Only.checkBeside(s.Backups.Restore)
+	r.keys = keys
+	earlier := cmp.Or(among(r.Only, s.Backups.Restore), s.Backups.Restore)
+	r.done.Loading = r.format.Has(format.LoadingRestores) && (keys == 0 || earlier.IsLoading())
 	repeats := earlier != nil && sameJob(earlier, &r.done)
 	// The keys of an earlier run may have been deleted since.
-	continues := repeats && keys > 0 && (!r.Only.All() || keys >= earlier.Lasting && earlier.Chunk >= 0)
+	continues := repeats && keys > 0 && keys >= earlier.Lasting && earlier.Chunk >= 0
 	switch {
-	case refusal != nil:
-		return refusal
-	case continues && earlier.ShiftTTL == r.ShiftTTL && r.Only.All():
-		r.done = *earlier
 	case continues && earlier.ShiftTTL == r.ShiftTTL:
-		// Programs, evictions and other restores have gone on, and the number of all keys says nothing about the chosen ones. So this
-		// run stores them all again.
-		r.done.Name = earlier.Name
-	case keys > 0 && r.Replace && r.backup.folder != "" && r.backup.Cluster != r.cluster.ID() && !continues:
-		return fmt.Errorf("the backup is of another cluster, and this one has keys (%d): to overwrite them with it, name its folder:%s",
-			keys, list([]*Backup{r.backup}))
+		r.done = *earlier
+	case keys > 0 && r.Replace && r.isGuessed() && !continues:
+		return r.guessedError(keys)
 	case keys == 0 || r.Replace:
 	case continues:
-		return fmt.Errorf("the unfinished restore has begun with --shift-ttl=%t: want the same, or --replace to begin again", earlier.ShiftTTL)
+		return shiftError(earlier)
 	case earlier != nil && !repeats:
 		return fmt.Errorf("the cluster is not empty (keys: %d), and its unfinished restore is another one, of %q: want that one (with its time for --at), or an empty cluster, or --replace, which keeps its keys", keys, earlier.Name)
 	default:
 		return notEmpty(keys)
 	}
 	return nil
+}
+
+// isGuessed reports whether the backup is of another cluster, and was only chosen as the latest one.
+func (r *restoring) isGuessed() bool {
+	return r.backup.folder != "" && r.backup.Cluster != r.cluster.ID()
+}
+
+func (r *restoring) guessedError(keys int64) error {
+	return fmt.Errorf("the backup is of another cluster, and this one has keys (%d): to store it here all the same, name its folder:%s",
+		keys, list([]*Backup{r.backup}))
+}
+
+func shiftError(earlier *admin.Restore) error {
+	return fmt.Errorf("the unfinished restore has begun with --shift-ttl=%t: want the same, or --replace to begin again", earlier.ShiftTTL)
 }
 
 // checkStillEmpty follows the first record of a restore. Programs could write until then, and the restore would overwrite their keys.
@@ -282,7 +314,7 @@ func (r *restoring) checkStillEmpty(ctx context.Context) error {
 }
 
 func notEmpty(keys int64) error {
-	return fmt.Errorf("the cluster is not empty (keys: %d): want an empty one, or --replace to overwrite the keys that the backup has", keys)
+	return fmt.Errorf("the cluster is not empty (keys: %d): want an empty one, --missing-only for the absent keys, or --replace to overwrite the others too", keys)
 }
 
 // CountKeys returns the number of keys in all databases.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorddb/quord/internal/cli/bucket"
 	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/cli/selection"
 	"github.com/quorddb/quord/internal/redis/parts"
 )
 
@@ -59,6 +60,6 @@ func Whole(ctx context.Context, from bucket.Bucket, keys Identities, log io.Writ
 
 // Each calls visit for each item, and checks the backup as Verify does. visit may keep and change the bytes of an item.
 func (b *Backup) Each(ctx context.Context, p Progress, visit func(parts.Item) error) error {
-	_, err := b.read(ctx, Selection{}, p.meter("reading the backup", 0, b.Keys), visit)
+	_, err := b.read(ctx, selection.Keys{}, p.meter("reading the backup", 0, b.Keys), visit)
 	return err
 }

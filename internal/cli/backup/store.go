@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/target"
 	"github.com/quorddb/quord/internal/redis/eval"
@@ -90,6 +89,8 @@ type storer struct {
 	bytes int
 
 	staged *parts.Key // the key that is being built under its parts.StagingName, or nil
+	skips  bool       // the cluster has that key, and the restore spares it
+	reply  any        // to the latest write on the first connection
 	sends  int        // of batches on the first connection, including repeated ones
 
 	flights []*flight // the oldest first
@@ -103,7 +104,7 @@ type write struct {
 	key     parts.Key  // without a Part for a script or a library
 	head    parts.Head // Last is set for those, too
 	leaf    bool       // of a ledger
-	outcome any        // if not nil, it counts in the place of the reply
+	slot    int        // only sortBySlot sets it
 	// chunk and item are the position of the next item.
 	chunk, item int
 }
@@ -118,7 +119,7 @@ func (s *storer) run(ctx context.Context) error {
 		for n := 0; len(items) > 0 && err == nil; n++ {
 			var item parts.Item
 			item, items, err = parts.Cut(items)
-			if err == nil && s.Only.hasKind(item.Kind) && (i > from.Chunk || n >= from.Item || item.Kind == parts.TimeItem) {
+			if err == nil && hasKind(s.Only, item.Kind) && (i > from.Chunk || n >= from.Item || item.Kind == parts.TimeItem) {
 				err = s.add(ctx, item, i, n+1)
 			}
 		}
@@ -129,6 +130,7 @@ func (s *storer) run(ctx context.Context) error {
 	if err := s.endTurn(ctx); err != nil {
 		return err
 	}
+	s.sortBySlot()
 	return s.flush(ctx)
 }
 
@@ -148,20 +150,28 @@ func (s *storer) add(ctx context.Context, item parts.Item, chunk, next int) (err
 	case parts.LeafItem:
 		return s.addLeaf(ctx, item, w)
 	case parts.KeyItem:
-		if w.key, err = item.Key(); err != nil || !s.Only.Has(w.key) {
+		var chosen bool
+		if w.key, err = item.Key(); err != nil {
 			return err
+		}
+		if w.key, chosen = placed(s.Only, w.key); !chosen {
+			return nil
 		}
 		if w.head, err = parts.ParseHead(w.key.Part); err != nil || hasExpired(w.head, s.time) {
 			return err
 		}
-		w.command = append(make([]any, 0, 4), "QUORD.STORE", w.key.Name, "0")
+		w.command = append(make([]any, 0, 5), "QUORD.STORE", w.key.Name, "0")
 		if s.ShiftTTL {
 			w.command[2] = s.time
+		}
+		whole := w.head.Number == 0 && w.head.Last
+		if whole && s.spares() {
+			w.command = append(w.command, "NX")
 		}
 		for piece := range slices.Chunk(w.key.Part, s.maxValue) {
 			w.command = append(w.command, piece)
 		}
-		if w.head.Number > 0 || !w.head.Last {
+		if !whole {
 			return s.addStaged(ctx, w, len(item.Body))
 		}
 	default:
@@ -272,25 +282,33 @@ func (s *storer) send(ctx context.Context) (n int, err error) {
 		}
 		if w := writes[i]; w != nil {
 			n++
-			w.count(&s.done, reply)
+			s.reply = reply
+			s.count(w, reply)
 		}
 	}
 	return n, err
 }
 
+// The replies of QUORD.STORE.
+const (
+	kept    = int64(-1)
+	expired = int64(0)
+	stored  = int64(1)
+)
+
 // count adds a write that has succeeded to the state of the restore.
-func (w *write) count(done *admin.Restore, reply any) {
+func (r *restoring) count(w *write, reply any) {
 	if !w.head.Last {
 		return
 	}
+	done := &r.done
 	done.Chunk, done.Item = w.chunk, w.item
-	if w.outcome != nil {
-		reply = w.outcome
-	}
 	switch reply {
-	case int64(0):
+	case kept:
+		r.kept++
+	case expired:
 		done.Expired++
-	case int64(1):
+	case stored:
 		done.Stored++
 		if w.lasts() {
 			done.Lasting++

@@ -48,7 +48,7 @@ func UnfinishedMoment(ctx context.Context, node client.Login, o RestoreOptions) 
 	if err := c.Ask(ctx, &s, "QUORD.STATUS"); err != nil {
 		return at, err
 	}
-	begun := o.Only.among(s.Backups.Restore)
+	begun := among(o.Only, s.Backups.Restore)
 	if begun == nil || !strings.HasSuffix(begun.Name, o.typedMark()) {
 		return at, nil
 	}

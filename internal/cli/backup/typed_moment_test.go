@@ -34,7 +34,7 @@ func TestARelativeTimeKeepsItsMomentWithReplace(t *testing.T) {
 		if got, err := UnfinishedMoment(t.Context(), node, o); err != nil || !got.Equal(want) {
 			t.Errorf("%q continues at %v, %v; want %v", typed, got, err, want)
 		}
-		o.Only.Database = new(uint8)
+		o.Only.Database = new(0)
 		if got, err := UnfinishedMoment(t.Context(), node, o); err != nil || !got.IsZero() {
 			t.Errorf("%q for other keys continues at %v, %v", typed, got, err)
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/cli/client"
+	"github.com/quorddb/quord/internal/cli/selection"
 	"github.com/quorddb/quord/internal/cli/target"
 )
 
@@ -60,9 +61,9 @@ func (r *restoring) checkChoice(unfinished *admin.Restore) error {
 const maxUnfinished = 3
 
 // among returns the unfinished restore with the same choice of keys, or nil. A new restore continues or replaces that one.
-func (s Selection) among(unfinished *admin.Restore) *admin.Restore {
+func among(s selection.Keys, unfinished *admin.Restore) *admin.Restore {
 	for u := unfinished; u != nil; u = u.Earlier {
-		if u.IsWhole() == s.All() && strings.Contains(u.Name, s.mark()) {
+		if u.IsWhole() == s.All() && strings.Contains(u.Name, markOf(s)) {
 			return u
 		}
 	}
@@ -70,13 +71,13 @@ func (s Selection) among(unfinished *admin.Restore) *admin.Restore {
 }
 
 // others returns the restores that stay unfinished after one of these keys, and their number. A restore of all keys leaves none.
-func (s Selection) others(unfinished *admin.Restore) (_ *admin.Restore, n int) {
+func others(s selection.Keys, unfinished *admin.Restore) (_ *admin.Restore, n int) {
 	if unfinished == nil || s.All() {
 		return nil, 0
 	}
 	other := *unfinished
-	other.Earlier, n = s.others(unfinished.Earlier)
-	if s.among(unfinished) == unfinished {
+	other.Earlier, n = others(s, unfinished.Earlier)
+	if among(s, unfinished) == unfinished {
 		return other.Earlier, n
 	}
 	other.KeyspaceExcess = 0 // it does not run
@@ -84,12 +85,12 @@ func (s Selection) others(unfinished *admin.Restore) (_ *admin.Restore, n int) {
 }
 
 // checkBeside returns an error if a restore of these keys must not be recorded beside the unfinished ones.
-func (s Selection) checkBeside(unfinished *admin.Restore) error {
+func checkBeside(s selection.Keys, unfinished *admin.Restore) error {
 	if unfinished.IsWhole() && !s.All() { // its end would make the cluster look complete
 		return unfinishedError(unfinished)
 	}
-	if others, n := s.others(unfinished); n >= maxUnfinished {
-		return fmt.Errorf("the cluster keeps track of at most %d restores, and %w", maxUnfinished, unfinishedError(others))
+	if rest, n := others(s, unfinished); n >= maxUnfinished {
+		return fmt.Errorf("the cluster keeps track of at most %d restores, and %w", maxUnfinished, unfinishedError(rest))
 	}
 	return nil
 }
@@ -110,8 +111,8 @@ func without(unfinished, ended *admin.Restore) *admin.Restore {
 // recordProgress records this restore as the latest unfinished one.
 func (r *restoring) recordProgress(ctx context.Context, done admin.Restore) error {
 	return changeUnfinished(ctx, r.cluster, func(unfinished *admin.Restore) (*admin.Restore, error) {
-		done.Earlier, _ = r.Only.others(unfinished)
-		return &done, r.Only.checkBeside(unfinished)
+		done.Earlier, _ = others(r.Only, unfinished)
+		return &done, checkBeside(r.Only, unfinished)
 	})
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/quorddb/quord/internal/cli/bucket"
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/pattern"
+	"github.com/quorddb/quord/internal/cli/selection"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/redis/search/catalog"
 )
@@ -26,7 +27,7 @@ type fakeTarget struct {
 	addr, place string
 
 	mu         sync.Mutex
-	keys       map[string]bool
+	keys       map[string]bool // true if a restore has written the key
 	unfinished *admin.Restore
 	attempt    int
 	refused    string            // a key that cannot be stored
@@ -99,7 +100,7 @@ func (c *fakeTarget) answer(s *session, words []string) string {
 	switch words[0] {
 	case "QUORD.RING":
 		return mapReply(admin.Ring{Cluster: ownCluster})
-	case "QUORD.KEYSPACE":
+	case "QUORD.KEYSPACE", "QUORD.LEDGER":
 		return "%0\r\n"
 	case "QUORD.STATUS":
 		var status admin.Status
@@ -120,12 +121,8 @@ func (c *fakeTarget) answer(s *session, words []string) string {
 		}
 		s.attempt = c.attempt
 		return fmt.Sprintf(":%d\r\n", s.attempt)
-	case "QUORD.STORE":
-		if words[1] == c.refused {
-			return "-OOM no room\r\n"
-		}
-		c.keys[words[1]] = true
-		return ":1\r\n"
+	case "QUORD.STORE", "SCAN", "EXISTS", "DEL", "RENAME", "RENAMENX":
+		return c.answerOnKeys(s, words)
 	case "QUORD.INDEXES", "FT.CREATE", "FT.ALTER", "FT.DROPINDEX", "FT.ALIASADD", "FT.ALIASDEL":
 		return c.answerIndexes(s, words)
 	case "QUORD.BACKUP":
@@ -159,7 +156,7 @@ func mapReply(v any) string {
 	return "_\r\n"
 }
 
-func keysOf(prefix string) Selection { return Selection{Match: pattern.NewSet(prefix + "*")} }
+func keysOf(prefix string) selection.Keys { return selection.Keys{Match: pattern.NewSet(prefix + "*")} }
 
 // restore restores the keys with a prefix. It must fail exactly if there is a key to refuse.
 func (c *fakeTarget) restore(prefix, refused string) {
@@ -213,8 +210,8 @@ func TestRestoresAtOnceKeepEachOthersRecords(t *testing.T) {
 		c.locked(func() { c.before[story.at] = func() { c.restore("b", story.refused) } })
 		c.restore("a", "")
 		c.locked(func() {
-			others, _ := keysOf("b").others(c.unfinished)
-			if failed := keysOf("b").among(c.unfinished) != nil; others != nil || failed != (story.refused != "") {
+			rest, _ := others(keysOf("b"), c.unfinished)
+			if failed := among(keysOf("b"), c.unfinished) != nil; rest != nil || failed != (story.refused != "") {
 				t.Errorf("%s: the cluster has recorded %+v", story.name, c.unfinished)
 			}
 		})

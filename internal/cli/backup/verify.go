@@ -9,17 +9,19 @@ import (
 	"path"
 	"time"
 
+	"github.com/quorddb/quord/internal/cli/selection"
 	"github.com/quorddb/quord/internal/redis/parts"
 	"github.com/quorddb/quord/internal/redis/search/catalog"
 )
 
 // Content is the result of a look at all items of a backup.
 type Content struct {
-	// Keys, Scripts, Libraries and Indexes count the chosen ones, and Examples holds the first keys, without their parts.
+	// Keys, Scripts, Libraries and Indexes count the chosen ones, and Examples holds the first keys, as they are named in the cluster.
 	Keys, Scripts, Libraries, Indexes int64
 	Examples                          []parts.Key
 
-	only      Selection
+	only      selection.Keys
+	databases map[uint8]bool // those of the backup whose keys go to only.IntoDatabase
 	now       int64
 	expired   int64 // those of Keys that have expired since the backup
 	dead      int64 // those that had expired before
@@ -63,12 +65,12 @@ func (b *Backup) Verify(ctx context.Context, p Progress) (*Content, error) {
 
 // VerifyWith is like Verify with a further check of each item, unless that is nil. check may keep the bytes of an item.
 func (b *Backup) VerifyWith(ctx context.Context, p Progress, check func(parts.Item) error) (*Content, error) {
-	return b.read(ctx, Selection{}, p.meter("verifying", 0, b.Keys), check)
+	return b.read(ctx, selection.Keys{}, p.meter("verifying", 0, b.Keys), check)
 }
 
 // read is Verify for some keys. It calls visit, unless that is nil, for the items of each chunk that it has checked.
-func (b *Backup) read(ctx context.Context, only Selection, m *meter, visit func(parts.Item) error) (*Content, error) {
-	c := &Content{only: only, indexes: catalog.Empty, now: time.Now().UnixMilli()}
+func (b *Backup) read(ctx context.Context, only selection.Keys, m *meter, visit func(parts.Item) error) (*Content, error) {
+	c := &Content{only: only, databases: map[uint8]bool{}, indexes: catalog.Empty, now: time.Now().UnixMilli()}
 	for i, chunk := range b.chunksFrom(ctx, 0) {
 		if chunk.err != nil {
 			return nil, chunk.err
@@ -110,7 +112,7 @@ func eachItem(items []byte, visit func(parts.Item) error) error {
 
 func (c *Content) add(item parts.Item) (err error) {
 	c.items++
-	if !c.only.hasKind(item.Kind) {
+	if !hasKind(c.only, item.Kind) {
 		return nil
 	}
 	switch item.Kind {
@@ -163,8 +165,11 @@ func (c *Content) addKey(item parts.Item) error {
 	if p.Last {
 		c.allKeys++
 	}
-	if c.only.Has(k) {
-		c.addChosen(k, p.Head)
+	if renamed, chosen := placed(c.only, k); chosen {
+		if c.only.IntoDatabase != nil {
+			c.databases[k.Database] = true
+		}
+		c.addChosen(renamed, p.Head)
 	}
 	return nil
 }

@@ -16,17 +16,11 @@ func (d *Deployment) Evictors(ctx context.Context, m Master) []*Server {
 	if !m.quord || d.Sharded() {
 		return all
 	}
-	login := m.Login
-	login.Protocol, login.Greetings = 3, d.login.Greetings // the replies are maps
-	c := client.New(login, client.ReplyTimeout)
-	defer c.Close()
-	var list admin.Keyspaces
-	unlisted := c.Ask(ctx, &list, "QUORD.KEYSPACE", "LIST")
-	memory, _ := m.Info(ctx, "memory") // without INFO, no member would tell its evictions
-	isCache := func(k admin.Keyspace) bool { return k.Limit != nil && evicts(k.Limit.Policy) }
-	if unlisted == nil && !evicts(memory["maxmemory_policy"]) && !slices.ContainsFunc(list.Keyspaces, isCache) {
+	if caches, known := d.Caches(ctx, m); known && len(caches) == 0 {
 		return all
 	}
+	c := d.withMaps(m)
+	defer c.Close()
 	var ring admin.Ring
 	if err := c.Ask(ctx, &ring, "QUORD.RING"); err != nil {
 		return all
@@ -37,6 +31,27 @@ func (d *Deployment) Evictors(ctx context.Context, m Master) []*Server {
 		}
 	}
 	return all
+}
+
+// Caches returns the keyspaces that have a policy of eviction. known is false unless the master is a cluster of Quord that evicts only there.
+func (d *Deployment) Caches(ctx context.Context, m Master) (caches []admin.Keyspace, known bool) {
+	if !m.quord || d.Sharded() {
+		return nil, false
+	}
+	c := d.withMaps(m)
+	defer c.Close()
+	var list admin.Keyspaces
+	unlisted := c.Ask(ctx, &list, "QUORD.KEYSPACE", "LIST")
+	memory, _ := m.Info(ctx, "memory") // without INFO, no member would tell its evictions
+	caches = slices.DeleteFunc(list.Keyspaces, func(k admin.Keyspace) bool { return k.Limit == nil || !evicts(k.Limit.Policy) })
+	return caches, unlisted == nil && !evicts(memory["maxmemory_policy"])
+}
+
+// withMaps returns a client of a master whose replies may be maps.
+func (d *Deployment) withMaps(m Master) *client.Client {
+	login := m.Login
+	login.Protocol, login.Greetings = 3, d.login.Greetings
+	return client.New(login, client.ReplyTimeout)
 }
 
 // evicts reports whether a maxmemory-policy is another one than noeviction.

@@ -41,12 +41,20 @@ func units(commands [][]any, replies []any) (all []*unit) {
 	return all
 }
 
-// keyOf returns the key of a command that the command line sends. Any master can answer a command without one.
-func keyOf(command []any) string {
-	at := 1
-	if command[0] == "MEMORY" || command[0] == "XINFO" || command[0] == "XGROUP" || command[0] == "BLESS" {
-		at = 2
+// KeyIndex returns the position of the key in a command that the command line sends. It lies behind the end if there is none.
+func KeyIndex(command []any) int {
+	switch command[0] {
+	case "MEMORY", "XINFO", "XGROUP", "BLESS":
+		return 2
+	case "CONFIG":
+		return len(command)
 	}
+	return 1
+}
+
+// keyOf returns the key of such a command. Any master can answer a command without one.
+func keyOf(command []any) string {
+	at := KeyIndex(command)
 	if at >= len(command) {
 		return ""
 	}

@@ -136,13 +136,14 @@ func (c *Copied) expire() []any {
 	return []any{"PEXPIRE", c.Name, keepCopied}
 }
 
-// Clear removes all names from a small set. If the user may not list them, it removes the given ones.
-func (c *Copied) Clear(ctx context.Context, database int, known []string) error {
+// Clear removes the chosen names from a small set. If the user may not list them, it removes the known ones.
+func (c *Copied) Clear(ctx context.Context, database int, known []string, chosen func(name string) bool) error {
 	replies, err := c.Read(ctx, [][]any{{"SMEMBERS", c.Name}})
 	if err != nil {
 		return err
 	}
 	members, listed := replies[0].([]any)
+	members = slices.DeleteFunc(members, func(m any) bool { return !chosen(strings.TrimPrefix(fmt.Sprint(m), member(database, ""))) })
 	switch {
 	case !listed:
 		return c.Remove(ctx, database, known)

@@ -25,6 +25,8 @@ type Differ struct {
 	Same func()
 	// Replaced is called for each key that To has with another value or expiry. It may be nil.
 	Replaced func(name string)
+	// Added is called for each key that To lacks, and Removed for each one that is deleted there. They may be nil.
+	Added, Removed func(name string)
 	// Written is called with the expiry of each small key that differed. It may be nil.
 	Written func(expiresAt int64)
 	// Unsure is called for each key that may come to differ without a notification of From: a stream, because consumers change it
@@ -165,6 +167,9 @@ func (d *Differ) remove(ctx context.Context, names []string) (int, error) {
 		return 0, err
 	}
 	for _, name := range there {
+		if d.Removed != nil {
+			d.Removed(name)
+		}
 		if err := d.Writer.do(ctx, &Key{Database: d.From.Database, Name: name}, "DEL", name); err != nil {
 			return 0, err
 		}
@@ -210,9 +215,8 @@ func (d *Differ) compare(ctx context.Context) error {
 			if d.Written != nil {
 				d.Written(k.ExpiresAt)
 			}
-			if _, found := equal[k.Name]; found && d.Replaced != nil {
-				d.Replaced(k.Name)
-			}
+			_, found := equal[k.Name]
+			d.noteDifferent(k.Name, found)
 			err = d.Writer.Write(ctx, k)
 		}
 		if err != nil {
@@ -222,6 +226,16 @@ func (d *Differ) compare(ctx context.Context) error {
 	clear(d.small)
 	d.small, d.bytes = d.small[:0], 0
 	return d.Copied.Adopt(ctx, d.From.Database, same)
+}
+
+// noteDifferent calls Replaced if To has a key, and otherwise Added.
+func (d *Differ) noteDifferent(name string, found bool) {
+	switch {
+	case found && d.Replaced != nil:
+		d.Replaced(name)
+	case !found && d.Added != nil:
+		d.Added(name)
+	}
 }
 
 // same reports whether two keys have equal values and expiries.

@@ -113,8 +113,8 @@ func (d *Differ) finish(ctx context.Context) error {
 	}
 	if !l.changed {
 		d.Same()
-	} else if l.existed && d.Replaced != nil {
-		d.Replaced(l.key.Name)
+	} else {
+		d.noteDifferent(l.key.Name, l.existed)
 	}
 	if !l.found {
 		return nil // the Writer has told Copied

@@ -10,6 +10,7 @@ import (
 	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/keycopy"
+	"github.com/quorddb/quord/internal/cli/selection"
 	"github.com/quorddb/quord/internal/redis/record"
 )
 
@@ -20,6 +21,9 @@ import (
 // unfinishedSet is the key that holds those marks.
 const unfinishedSet = copiedPrefix + "unfinished"
 
+// beforeArea separates a mark from the selection.Area of its import. No argument of a program has this byte.
+const beforeArea = "\x00"
+
 // ErrHasKeys is wrapped by the error of Claim if the import could undo the writes of programs.
 var ErrHasKeys = errors.New("an import could undo the writes of programs, so it needs --replace to overwrite keys")
 
@@ -27,8 +31,6 @@ var ErrHasKeys = errors.New("an import could undo the writes of programs, so it 
 type Origin struct {
 	// Name is the same for each run of an import, also on another machine.
 	Name string
-	// Database is the only one that is copied, or AllDatabases.
-	Database int
 	// Unnamed is set for a pipe, whose Name does not tell its content. It continues no earlier import.
 	Unnamed bool
 }
@@ -40,7 +42,7 @@ type claim struct {
 	due  bool // the next write has to store the mark first
 }
 
-// Claim precedes an import. Unless replace is set, it returns an error if the databases that may get keys have some, and the import
+// Claim precedes an import. Unless replace is set, it returns an error if the target has keys of the selection, and the import
 // continues no unfinished first copy. It writes nothing.
 func (t *Target) Claim(ctx context.Context, from Origin, replace bool) error {
 	if !t.DryRun {
@@ -55,16 +57,20 @@ func (t *Target) Claim(ctx context.Context, from Origin, replace bool) error {
 	if err != nil {
 		return err
 	}
-	c := &claim{set: t.copiedSet(unfinishedSet, n), mark: []string{fmt.Sprintf("%.500s/%d into %d", from.Name, from.Database, t.Database)}}
+	c := &claim{set: t.copiedSet(unfinishedSet, n), mark: []string{t.job(fmt.Sprintf("%.500s/%d", from.Name, t.Only.From()))}}
+	if !t.Only.All() {
+		c.mark[0] += beforeArea + string(t.Only.Area())
+	}
 	marks, err := c.set.Contains(ctx, keycopy.Marks, c.mark)
 	switch {
 	case err != nil && !isDenied(err):
 		return err
 	case replace || len(marks) > 0 && !from.Unnamed:
-		t.claim = c
+		t.claim, t.hasKeys = c, t.DryRun && errors.Is(t.checkEmpty(ctx, n), ErrHasKeys)
 		return nil
 	}
-	if err := t.checkEmpty(ctx, t.place(from.Database), n); err != nil {
+	if err := t.checkEmpty(ctx, n); err != nil {
+		t.hasKeys = errors.Is(err, ErrHasKeys)
 		return err
 	}
 	t.claim, c.due = c, true
@@ -92,21 +98,21 @@ func (t *Target) checkNoRestore(ctx context.Context) error {
 // isDenied reports whether the user lacks a right, or the server a command or a database.
 func isDenied(err error) bool { return client.Code(err) == "NOPERM" || client.Code(err) == "ERR" }
 
-// checkEmpty returns an error if a database has keys other than those of the imports themselves. chosen may be AllDatabases. n is their
-// number, or 0 if that is unknown.
-func (t *Target) checkEmpty(ctx context.Context, chosen, n int) error {
-	first, last := chosen, chosen
-	if chosen == AllDatabases {
+// checkEmpty returns an error if the target has keys of the selection, other than those of the imports themselves. n is the number of
+// its databases, or 0 if that is unknown.
+func (t *Target) checkEmpty(ctx context.Context, n int) error {
+	first, last := t.Only.Into(), t.Only.Into()
+	if first == selection.AllDatabases {
 		first, last = 0, min(cmp.Or(n, record.Databases), maxDatabases)-1
 	}
 	for database := first; database <= last; database++ {
 		if _, err := t.Ask(ctx, database, [][]any{{"PING"}}); isDenied(err) { // SELECT has failed, so no key can be stored there
 			continue
 		}
-		err := t.Scan(ctx, database, nil, func(names []string) error {
+		err := t.scan(ctx, database, func(names []string) error {
 			for _, name := range names {
 				if !strings.HasPrefix(name, copiedPrefix) {
-					return fmt.Errorf("%s has keys in database %d: %w", t.Name(), database, ErrHasKeys)
+					return fmt.Errorf("%s has keys in database %d, such as %.*q: %w", t.Name(), database, maxShownName, name, ErrHasKeys)
 				}
 			}
 			return nil
@@ -140,13 +146,17 @@ func (t *Target) beginFirstCopy(ctx context.Context) error {
 	return err
 }
 
-// endFirstCopy follows the copy of all keys, also if the target has refused some. Programs may use the target from then on, so
-// no other import that was interrupted may continue either.
+// endFirstCopy follows the copy of all keys, also if the target has refused some. Programs may use these keys from then on, so
+// no other import into their area that was interrupted may continue either.
 func (t *Target) endFirstCopy(ctx context.Context) error {
 	if t.claim == nil {
 		return nil
 	}
-	if err := t.claim.set.Clear(ctx, keycopy.Marks, t.claim.mark); err != nil && !isDenied(err) {
+	overlaps := func(mark string) bool {
+		_, area, _ := strings.Cut(mark, beforeArea)
+		return selection.Area(area).Overlaps(t.Only.Area())
+	}
+	if err := t.claim.set.Clear(ctx, keycopy.Marks, t.claim.mark, overlaps); err != nil && !isDenied(err) {
 		return err
 	}
 	t.claim = nil

@@ -84,7 +84,7 @@ func (s *Source) readCut(ctx context.Context, p *Progress, yield func(*keycopy.K
 		defer stall.Stop()
 		return yield(k)
 	}}
-	if s.Match == nil && s.Database == AllDatabases {
+	if s.All() {
 		for _, tablet := range cut.Tablets {
 			p.total += tablet.Keys
 		}

@@ -53,8 +53,7 @@ func (c *cutKeys) add(ctx context.Context, item parts.Item) error {
 		return fmt.Errorf("key %.100q is %w", k.Name, parts.ErrDamaged)
 	}
 	if h.Number == 0 {
-		inDatabase := c.source.Database == AllDatabases || c.source.Database == int(k.Database)
-		c.chosen, c.begun = inDatabase && !c.hasExpired(h.ExpireAt) && c.source.Match.Choose(k.Name), false
+		c.chosen, c.begun = !c.hasExpired(h.ExpireAt) && c.source.Has(int(k.Database), k.Name), false
 	}
 	if !c.chosen {
 		return nil

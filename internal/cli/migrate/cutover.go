@@ -93,6 +93,8 @@ func (f *follower) compareKnown(ctx context.Context) (keys int64, doubt string, 
 		return 0, "", err
 	case !f.feed.exact():
 		return 0, f.from.Name() + " does not tell of all its changes", nil
+	case f.from.Match != nil:
+		return 0, f.from.Name() + " does not count the keys that match a pattern", nil
 	case !complete || repeated:
 		return 0, missed, nil
 	}
@@ -150,7 +152,7 @@ var errTooUnsure = fmt.Errorf("more than %d keys may change without a notificati
 func (f *follower) compareUnsure(ctx context.Context) error {
 	c, err := f.from.count(ctx)
 	if err == nil {
-		err = f.feed.silentKeys(ctx, c.databases, f.unsure.add)
+		err = f.feed.silentKeys(ctx, c.databases, func(database int, name string) { f.unsure.add(database, f.from.Rename(name)) })
 	}
 	if err != nil {
 		return err
@@ -162,7 +164,7 @@ func (f *follower) compareUnsure(ctx context.Context) error {
 	f.p.total = int64(len(f.unsure.keys))
 	names := f.unsure.take()
 	for _, database := range slices.Sorted(maps.Keys(names)) {
-		d, r := f.differ(database), sourceReader(f.from.In(database), database, f.p)
+		d, r := f.differ(database), sourceReader(f.from.renamed(database), database, f.p)
 		r.Names = func(_ context.Context, yield func([]string) error) error {
 			for some := range slices.Chunk(names[database], renewAtOnce) {
 				if err := yield(some); err != nil {

@@ -34,8 +34,8 @@ func importDump(ctx context.Context, from File, to *Target, p *Progress) (err er
 		return fmt.Errorf("%w\nnothing is imported", err)
 	}
 	defer func() { err = errors.Join(err, d.Close()) }()
-	if to.Database != AllDatabases && len(d.Databases) > 1 {
-		return fmt.Errorf("--db wants the keys of one database, and the file has those of %v: leave out --db", slices.Sorted(maps.Keys(d.Databases)))
+	if to.Only.IntoDatabase != nil && to.Only.Database == nil && len(d.Databases) > 1 {
+		return fmt.Errorf("--db wants the keys of one database, and the file has those of %v: leave out --db, or choose one with --db N --into-db M", slices.Sorted(maps.Keys(d.Databases)))
 	}
 	if name := strings.TrimSuffix(from.Path, ".gz"); strings.HasSuffix(name, ".base.rdb") || strings.HasSuffix(name, ".base.aof") {
 		fmt.Fprintf(p.log, "warning: %s lacks the changes since the last rewrite of the append-only file; its directory has them\n", from.Path)
@@ -51,9 +51,11 @@ func importDump(ctx context.Context, from File, to *Target, p *Progress) (err er
 		fmt.Fprintf(p.log, "the data of modules that belongs to no key is left out: %s\n", strings.Join(slices.Sorted(maps.Keys(d.Modules)), ", "))
 	}
 	p.reset()
-	p.total = d.Keys
-	im := newImporter(from, to, w, p)
-	if !from.NoIndexes {
+	if to.Only.Match == nil && to.Only.Database == nil {
+		p.total = d.Keys
+	}
+	im := newImporter(to, w, p)
+	if !im.noIndexes {
 		for _, name := range slices.Sorted(maps.Keys(d.Indexes.Omitted)) {
 			p.omitIndexes(d.Indexes.Omitted[name], name)
 		}
@@ -61,9 +63,13 @@ func importDump(ctx context.Context, from File, to *Target, p *Progress) (err er
 	err = d.Each(ctx, redisfile.Visitor{
 		Key:     func(k *keycopy.Key) error { return im.store(ctx, item{key: k}) },
 		Library: func(l keycopy.Library) error { return im.store(ctx, item{library: l}) },
-		Dropped: p.dropped.name,
+		Dropped: func(database int, name string, property keycopy.Property) {
+			if to.Only.Has(database, []byte(name)) {
+				p.dropped.name(database, to.Only.Rename(name), property)
+			}
+		},
 	})
-	if err == nil && !from.NoIndexes {
+	if err == nil && !im.noIndexes {
 		d.Indexes.Defined, err = to.omitNewer(ctx, d.Indexes.Defined, p)
 	}
 	if err == nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorddb/quord/internal/cli/deployment"
 	"github.com/quorddb/quord/internal/cli/keycopy"
+	"github.com/quorddb/quord/internal/cli/selection"
 	"github.com/quorddb/quord/internal/cli/target"
 )
 
@@ -17,11 +18,11 @@ const notifySetting = "notify-keyspace-events"
 
 // feed collects the changed keys of all masters of a source.
 type feed struct {
-	database int
-	log      io.Writer
-	watched  []watched
-	before   map[*deployment.Server]string // the values of notifySetting that the feed has replaced
-	warned   bool                          // about a master that may not publish its changes
+	only    selection.Keys
+	log     io.Writer
+	watched []watched
+	before  map[*deployment.Server]string // the values of notifySetting that the feed has replaced
+	warned  bool                          // about a master that may not publish its changes
 }
 
 // watched is a master with its subscription.
@@ -57,8 +58,8 @@ func silentCalls(ctx context.Context, s *deployment.Server) (string, error) {
 	return fmt.Sprint(calls), nil
 }
 
-func newFeed(database int, log io.Writer) *feed {
-	return &feed{database: database, log: log, before: map[*deployment.Server]string{}}
+func newFeed(only selection.Keys, log io.Writer) *feed {
+	return &feed{only: only, log: log, before: map[*deployment.Server]string{}}
 }
 
 func publishesAll(value string) bool {
@@ -106,7 +107,7 @@ func (f *feed) attach(ctx context.Context, masters []deployment.Master) error {
 		if err != nil {
 			return err
 		}
-		w, err := watch(ctx, m.Server, f.database)
+		w, err := watch(ctx, m.Server, f.only)
 		if err != nil {
 			return fmt.Errorf("subscribe to the changes of keys: %w", err)
 		}
@@ -155,7 +156,8 @@ func (f *feed) exact() bool {
 	return f.reliable() && !slices.ContainsFunc(f.watched, func(w watched) bool { return w.silent == "" })
 }
 
-// take returns the keys that have changed since the last call, by database. all is true if others may have changed, too.
+// take returns the new names of the chosen keys that have changed since the last call, by database.
+// all is true if others may have changed, too.
 func (f *feed) take() (keys map[int][]string, all bool) {
 	keys = map[int][]string{}
 	for _, w := range f.watched {

@@ -36,7 +36,7 @@ type follower struct {
 // have missed a notification. At the end it compares what servers do not announce (cutover.go). Follow returns an error
 // if programs still write to the source.
 func (m *Migration) Follow(ctx context.Context) (err error) {
-	f := follower{Migration: m, feed: newFeed(m.from.Database, m.p.log)}
+	f := follower{Migration: m, feed: newFeed(m.from.Keys, m.p.log)}
 	rest := context.WithoutCancel(ctx) // the end of ctx interrupts no command
 	defer f.feed.close(rest)
 	m.unsure.keys = map[changedKey]struct{}{}
@@ -47,7 +47,11 @@ func (m *Migration) Follow(ctx context.Context) (err error) {
 	m.reached, f.deleted = true, m.p.Deleted
 	trouble := alarm{p: m.p, evictions: evictions, told: map[string]bool{}}
 	trouble.ring(rest)
-	fmt.Fprintf(m.p.log, "%s, and the changes are followed: when no program writes to %s any more, press Ctrl-C\n", trouble.verdict(), m.from.Name())
+	written := m.from.Name()
+	if m.from.Match != nil || m.from.Database != nil {
+		written = "these keys at " + written
+	}
+	fmt.Fprintf(m.p.log, "%s, and the changes are followed: when no program writes to %s any more, press Ctrl-C\n", trouble.verdict(), written)
 	pause := renewEvery
 	for ended := false; !ended; {
 		select {

@@ -12,16 +12,15 @@ import (
 
 	"github.com/quorddb/quord/internal/cli/keycopy"
 	"github.com/quorddb/quord/internal/cli/redisfile"
+	"github.com/quorddb/quord/internal/cli/selection"
 	"github.com/quorddb/quord/internal/redis/search/catalog"
 )
 
 // File is a file from which keys are copied: JSON Lines, or a file of Redis. It may be compressed.
 type File struct {
-	Path        string // "-" stands for Stdin
-	Stdin       io.Reader
-	Skip        int // the number of lines that an earlier import has stored
-	NoFunctions bool
-	NoIndexes   bool
+	Path  string // "-" stands for Stdin
+	Stdin io.Reader
+	Skip  int // the number of lines that an earlier import has stored
 	// LoadTruncated accepts an append-only file whose end is cut off.
 	LoadTruncated bool
 }
@@ -29,9 +28,14 @@ type File struct {
 // Import stores the keys, libraries and indexes of a file. It leaves out keys that have expired since they were written.
 func Import(ctx context.Context, from File, to *Target, p *Progress) error {
 	defer to.watchEvictions(ctx)(ctx, p)
-	if err := importFile(ctx, from, to, p); err != nil {
+	run := importFile
+	if to.DryRun && to.hasKeys {
+		run = compareFile
+	}
+	if err := run(ctx, from, to, p); err != nil {
 		return err
 	}
+	to.Only.Match.Warn(p.log)
 	return to.endFirstCopy(ctx)
 }
 
@@ -43,7 +47,7 @@ func (f File) Origin() Origin {
 	}
 	info, err := os.Stat(f.Path)
 	piped := f.Path == "-" || err == nil && !info.IsDir() && !info.Mode().IsRegular()
-	return Origin{Name: path, Database: AllDatabases, Unnamed: piped && f.Skip == 0}
+	return Origin{Name: path, Unnamed: piped && f.Skip == 0}
 }
 
 func importFile(ctx context.Context, from File, to *Target, p *Progress) error {
@@ -76,8 +80,8 @@ func importFile(ctx context.Context, from File, to *Target, p *Progress) error {
 		return importDump(ctx, from, to, p)
 	case redisfile.Recognizes(r):
 		return importPipedDump(ctx, r, from, to, p)
-	case again && to.Database != AllDatabases:
-		if err := from.checkOneDatabase(); err != nil {
+	case again && to.Only.IntoDatabase != nil:
+		if err := from.checkOneDatabase(to.Only); err != nil {
 			return err
 		}
 	}
@@ -101,7 +105,7 @@ func importLines(ctx context.Context, lines *lineReader, from File, to *Target, 
 	if err != nil {
 		return err
 	}
-	im := newImporter(from, to, w, p)
+	im := newImporter(to, w, p)
 	done, first := from.Skip, from.Skip // stored lines; the lines before the present key
 	failed := func(err error) error {
 		im.discard(ctx)
@@ -141,9 +145,9 @@ func importLines(ctx context.Context, lines *lineReader, from File, to *Target, 
 	}
 }
 
-// checkOneDatabase reads JSON Lines ahead of their import, and returns an error if they have several databases. The
+// checkOneDatabase reads JSON Lines ahead of their import, and returns an error if the chosen keys have several databases. The
 // import reports all other mistakes.
-func (f File) checkOneDatabase() error {
+func (f File) checkOneDatabase(only selection.Keys) error {
 	file, err := os.Open(f.Path)
 	if err != nil {
 		return err
@@ -159,7 +163,7 @@ func (f File) checkOneDatabase() error {
 		if err != nil {
 			return nil
 		}
-		if err := one.check(it); err != nil {
+		if err := one.check(it, only); err != nil {
 			return err
 		}
 	}
@@ -171,13 +175,13 @@ type oneDatabase struct {
 	number int
 }
 
-func (o *oneDatabase) check(it item) error {
-	if it.key == nil {
+func (o *oneDatabase) check(it item, only selection.Keys) error {
+	if it.key == nil || !only.Has(it.key.Database, []byte(it.key.Name)) {
 		return nil
 	}
 	if o.known && o.number != it.key.Database {
 		return fmt.Errorf("--db wants the keys of one database, and the file has those of %d and %d: "+
-			"leave out --db, or write a file with `quord export --db`", o.number, it.key.Database)
+			"leave out --db, or choose one with --db N --into-db M", o.number, it.key.Database)
 	}
 	o.known, o.number = true, it.key.Database
 	return nil
@@ -198,9 +202,10 @@ type importer struct {
 	indexes *catalog.Catalog // the definitions that finish stores, or nil
 }
 
-func newImporter(from File, to *Target, w *keycopy.Writer, p *Progress) *importer {
+func newImporter(to *Target, w *keycopy.Writer, p *Progress) *importer {
 	w.KeepsEarlier = true // unlike a copy of a running server, a file does not tell that it is outdated
-	return &importer{to: to, w: w, p: p, noFunctions: from.NoFunctions, noIndexes: from.NoIndexes}
+	only := to.Only
+	return &importer{to: to, w: w, p: p, noFunctions: only.NoFunctions || only.ByName(), noIndexes: only.NoIndexes || only.ByName() || !only.HasDatabase(0)}
 }
 
 // writeHeld writes the held part. more tells that a further part follows. Otherwise the present key ends.
@@ -253,8 +258,8 @@ func (im *importer) store(ctx context.Context, it item) error {
 		return nil
 	case k == nil:
 		return im.to.store(ctx, it.library, im.p)
-	case im.to.Database != AllDatabases:
-		if err := im.one.check(it); err != nil {
+	case im.to.Only.IntoDatabase != nil:
+		if err := im.one.check(it, im.to.Only); err != nil {
 			return err
 		}
 	}
@@ -265,13 +270,18 @@ func (im *importer) store(ctx context.Context, it item) error {
 	if err := im.writeHeld(ctx, k.More); err != nil {
 		return err
 	}
+	chosen := im.to.Only.Has(k.Database, []byte(k.Name))
 	if !k.More {
-		if im.expired = k.ExpiresAt > 0 && k.ExpiresAt < now(); im.expired {
+		if im.expired = chosen && k.ExpiresAt > 0 && k.ExpiresAt < now(); im.expired {
 			im.p.Expired++
 		}
 	}
-	if im.expired {
+	if im.expired || !chosen {
 		return nil
+	}
+	if im.to.Only.IntoPrefix != "" {
+		renamed := *k
+		renamed.Name, k = im.to.Only.Rename(k.Name), &renamed
 	}
 	im.p.count(k)
 	if reason := im.to.lacks(ctx, k.Database); reason != nil {

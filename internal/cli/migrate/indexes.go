@@ -26,7 +26,7 @@ var (
 
 // indexes returns the definitions of the source, or nil if they are not wanted or unknown. p gets the indexes that cannot be copied.
 func (s *Source) indexes(ctx context.Context, p *Progress) (defined *catalog.Catalog, err error) {
-	if s.NoIndexes || s.Match != nil {
+	if s.NoIndexes || s.ByName() {
 		return nil, nil
 	}
 	masters, err := s.Masters(ctx)
@@ -38,7 +38,7 @@ func (s *Source) indexes(ctx context.Context, p *Progress) (defined *catalog.Cat
 		if databases, _, err = s.databases(ctx); err != nil {
 			return nil, err
 		}
-	} else if s.Database == AllDatabases || s.Database == 0 {
+	} else if s.HasDatabase(0) {
 		databases = []int{0}
 	}
 	for _, m := range masters {
@@ -122,7 +122,7 @@ func (r *Mirror) compareIndexes(ctx context.Context, from keycopy.Private) error
 }
 
 func (r *Mirror) copyIndexes(ctx context.Context, from keycopy.Private, surplus func(name string) bool) error {
-	if r.NoIndexes || from.Omits(scratch.Indexes, "") {
+	if !r.m.to.Only.HasIndexes() || from.Omits(scratch.Indexes, "") {
 		return nil
 	}
 	wanted, err := from.Indexes(ctx)

@@ -13,6 +13,7 @@ import (
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/keycopy"
 	"github.com/quorddb/quord/internal/cli/scratch"
+	"github.com/quorddb/quord/internal/cli/selection"
 	"github.com/quorddb/quord/internal/cli/target"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/redis/search/catalog"
@@ -166,7 +167,7 @@ type standby struct {
 }
 
 func newStandby(t *testing.T, to *searchServer) *standby {
-	s, source := &standby{Mirror: &Mirror{Databases: []int{0}, Replace: true}}, newSearchServer(t).keys
+	s, source := &standby{Mirror: &Mirror{Replace: true}}, newSearchServer(t).keys
 	s.from = keycopy.Private{
 		In: func(database int) keycopy.Ask {
 			return func(ctx context.Context, commands [][]any) ([]any, error) { return source.Ask(ctx, database, commands) }
@@ -174,7 +175,7 @@ func newStandby(t *testing.T, to *searchServer) *standby {
 		Omits:   source.IsSpoiled,
 		Indexes: func(context.Context) (*catalog.Catalog, error) { return s.wanted, nil },
 	}
-	must(t, s.Open(t.Context(), "source", &Target{Redis: to.connect(t), Database: AllDatabases}, NewProgress(&s.log, func(string) {})))
+	must(t, s.Open(t.Context(), "source", &Target{Redis: to.connect(t), Only: selection.Keys{Database: new(0)}}, NewProgress(&s.log, func(string) {})))
 	t.Cleanup(func() { must(t, s.Close()) })
 	return s
 }
@@ -263,7 +264,7 @@ func TestIndexesOfAnExport(t *testing.T) {
 		if c.rdb {
 			export, out = RDB{}.Export, io.Discard
 		}
-		must(t, export(t.Context(), &Source{Deployment: from.connect(t).Deployment, Database: c.database}, out, p))
+		must(t, export(t.Context(), &Source{Deployment: from.connect(t).Deployment, Keys: selection.Keys{Database: selection.Number(c.database)}}, out, p))
 		got := fmt.Sprint(strings.Count(file.String(), "\n"), p.OmittedIndexes(), p.Missing())
 		_, later, warned := strings.Cut(log.String(), "fake is no node of Quord\n") // so the export is not of one moment
 		if !strings.HasPrefix(got, c.wants) || !warned || !strings.Contains(later, c.logged) || c.logged == "" && later != "" {
@@ -276,19 +277,19 @@ func TestIndexesOfAnExport(t *testing.T) {
 func TestAnImportContinuesAfterItsIndexes(t *testing.T) {
 	const file = `{"index":"a","definition":["SCHEMA","t","TAG"]}` + "\n" + `{"index":"b","definition":["SCHEMA","t","TAG"]}` + "\n" + `{"index":"c"}`
 	to := newSearchServer(t)
-	run := func(from File, database int) (*Progress, error) {
-		from.Path, from.Stdin = "-", strings.NewReader(file)
+	run := func(only selection.Keys) (*Progress, error) {
+		from := File{Path: "-", Stdin: strings.NewReader(file)}
 		p := NewProgress(io.Discard, func(string) {})
-		return p, Import(t.Context(), from, &Target{Redis: to.connect(t), Database: database}, p)
+		return p, Import(t.Context(), from, &Target{Redis: to.connect(t), Only: only}, p)
 	}
-	if p, _ := run(File{}, 3); len(p.OmittedIndexes()) != 2 {
+	if p, _ := run(selection.Keys{IntoDatabase: new(3)}); len(p.OmittedIndexes()) != 2 {
 		t.Errorf("an import into database 3 omits %q", p.OmittedIndexes())
 	}
-	if p, _ := run(File{NoIndexes: true}, AllDatabases); p.Indexes != 0 {
+	if p, _ := run(selection.Keys{NoIndexes: true}); p.Indexes != 0 {
 		t.Errorf("--no-indexes has stored %d", p.Indexes)
 	}
 	to.expect(t, "")
-	if _, err := run(File{}, AllDatabases); err == nil || !strings.Contains(err.Error(), "line 3: ") || !strings.Contains(err.Error(), "--skip 1") {
+	if _, err := run(selection.Keys{}); err == nil || !strings.Contains(err.Error(), "line 3: ") || !strings.Contains(err.Error(), "--skip 1") {
 		t.Errorf("the error is %v", err)
 	}
 	to.expect(t, "FT.CREATE a, FT.CREATE b")

@@ -12,6 +12,7 @@ import (
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/deployment"
 	"github.com/quorddb/quord/internal/cli/keycopy"
+	"github.com/quorddb/quord/internal/cli/selection"
 	"github.com/quorddb/quord/internal/cli/target"
 )
 
@@ -33,7 +34,7 @@ type Migration struct {
 	unsure      unsure
 	libraries   []string // the names of those of the source, at the latest comparison
 	indexes     int      // how many of the source's indexes the target had then
-	otherCopies int64    // the copied keys of databases that are not chosen
+	otherCopies int64    // the copied keys that are not chosen
 }
 
 // size is the number of keys that one run of a server had.
@@ -49,9 +50,7 @@ func New(ctx context.Context, from *Source, to *Target, p *Progress) (*Migration
 	if err != nil {
 		return nil, err
 	}
-	if m.from = from; to.place(from.Database) != from.Database {
-		m.copied.Name += fmt.Sprintf(":into:%d", to.Database)
-	}
+	m.from = from
 	return m, m.compareClocks(ctx)
 }
 
@@ -68,7 +67,7 @@ func toTarget(ctx context.Context, source string, to *Target, p *Progress) (*Mig
 	if m.writer, err = to.writer(ctx, p); err != nil {
 		return nil, err
 	}
-	m.copied = to.copiedSet(copiedPrefix+source, n)
+	m.copied = to.copiedSet(copiedPrefix+source+copiedSuffix(to.Only), n)
 	m.writer.Before, m.writer.Gone = m.copied.Add, m.copied.Remove
 	m.writer.Refused = func(ctx context.Context, database int, name string, reason error) error {
 		m.unsure.add(database, name)
@@ -148,7 +147,7 @@ func (m *Migration) conclude(ctx context.Context, masters []deployment.Master) e
 // address, so retry reports that at once.
 func (m *Migration) retry(ctx context.Context, attempt func() error) error {
 	for try := 1; ; try++ {
-		err := m.to.begin(ctx, fmt.Sprint(m.from.Name(), "/", m.from.Database))
+		err := m.to.begin(ctx, fmt.Sprint(m.from.Name(), "/", m.from.From()))
 		if err == nil {
 			err = attempt()
 		}
@@ -175,7 +174,7 @@ func (m *Migration) look(ctx context.Context) ([]deployment.Master, error) {
 			continue
 		}
 		var c census
-		if err := c.add(ctx, master, AllDatabases); err != nil {
+		if err := c.add(ctx, master, selection.AllDatabases); err != nil {
 			return nil, err
 		}
 		keys := c.all
@@ -234,18 +233,23 @@ func (m *Migration) run(ctx context.Context) error {
 		if database < 0 { // the names of libraries or indexes
 			return nil
 		}
-		if m.from.Database != AllDatabases && database != m.from.Database {
-			m.otherCopies += int64(len(names))
+		all := len(names)
+		names = slices.DeleteFunc(names, func(name string) bool { return !m.from.HasDatabase(database) || !m.from.Covers(name) })
+		m.otherCopies += int64(all - len(names))
+		switch {
+		case len(names) == 0:
 			return nil
-		}
-		if m.p.Keys == 0 {
+		case m.p.Keys == 0 && m.from.All():
 			return fmt.Errorf("%s has no keys any more, so nothing is deleted: is it the right server? FLUSHALL empties the cluster", m.from.Name())
+		case m.p.Keys == 0:
+			return fmt.Errorf("%s has no keys any more that are chosen, so nothing is deleted: is it the right server?", m.from.Name())
 		}
 		n, err := m.differ(database).RemoveGone(ctx, names)
 		m.p.Deleted += int64(n)
 		return err
 	})
 	if err == nil {
+		m.from.Match.Warn(m.p.log)
 		err = m.copyDefinitions(ctx)
 	}
 	if err != nil {
@@ -275,13 +279,13 @@ func (m *Migration) add(ctx context.Context, d *keycopy.Differ, k *keycopy.Key) 
 
 // differ returns the comparison of a database.
 func (m *Migration) differ(database int) *keycopy.Differ {
-	return m.differFrom(m.from.In(database), database)
+	return m.differFrom(m.from.renamed(database), database)
 }
 
 func (m *Migration) differFrom(from keycopy.Ask, database int) *keycopy.Differ {
 	source := sourceReader(from, database, m.p)
-	source.Target, source.Private = m.to.In(m.to.place(database)), m.from == nil
-	return &keycopy.Differ{
+	source.Target, source.Private = m.to.In(m.to.Only.Place(database)), m.from == nil
+	d := &keycopy.Differ{
 		From:    source,
 		To:      reader(source.Target, database),
 		Writer:  m.writer,
@@ -290,6 +294,10 @@ func (m *Migration) differFrom(from keycopy.Ask, database int) *keycopy.Differ {
 		Written: m.p.noteWritten,
 		Unsure:  func(k *keycopy.Key) { m.unsure.add(k.Database, k.Name) },
 	}
+	if m.to.DryRun {
+		m.p.listDifferences(d, m.to.Only.Place(database))
+	}
+	return d
 }
 
 func flush(ctx context.Context, d *keycopy.Differ) error {

@@ -11,17 +11,14 @@ import (
 
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/keycopy"
-	"github.com/quorddb/quord/internal/cli/pattern"
 	"github.com/quorddb/quord/internal/cli/scratch"
+	"github.com/quorddb/quord/internal/cli/selection"
+	"github.com/quorddb/quord/internal/redis/record"
 )
 
-// Mirror copies the keys, libraries and indexes of a private server to a target. The caller knows what changes there, and changes nothing
-// during a call.
+// Mirror copies the keys, libraries and indexes of a private server that a target has chosen. The caller knows what changes there, and
+// changes nothing during a call.
 type Mirror struct {
-	// Databases and Match choose the keys. With NoFunctions the libraries are left out, and with NoIndexes the indexes.
-	Databases              []int
-	Match                  *pattern.Set
-	NoFunctions, NoIndexes bool
 	// Replace allows a target with keys. DeleteSurplus deletes the chosen keys, libraries and indexes that only the target has.
 	Replace, DeleteSurplus bool
 	// Exclusive tells that only the mirror writes to the target, and needs DeleteSurplus. The copied keys are then not remembered, and a
@@ -31,12 +28,14 @@ type Mirror struct {
 	// The first comparison sets it.
 	OnlyCopies bool
 
-	m       *Migration // without a source
-	name    string
-	runs    []string        // of the target's masters at the latest comparison
-	spare   *scratch.Server // has a second set of the copied keys
-	surplus int64           // at the latest comparison
-	marks   []string        // of unfinished first copies, at the latest comparison
+	m         *Migration      // without a source
+	databases []int           // the chosen ones of the source
+	marked    *keycopy.Copied // has the marks of a first copy: the set of the keys that are copied without a renaming
+	name      string
+	runs      []string        // of the target's masters at the latest comparison
+	spare     *scratch.Server // has a second set of the copied keys
+	surplus   int64           // at the latest comparison
+	marks     []string        // of unfinished first copies, at the latest comparison
 	missing
 }
 
@@ -46,7 +45,8 @@ const archivePrefix = "archive:"
 // firstCopy returns the marks that the set of the copied keys has from the start in an empty target until all keys are copied. Until then
 // no program can use the target, so the same command may continue. Later it might overwrite the work of programs that have switched over.
 func (r *Mirror) firstCopy() []string {
-	return []string{mayContinue, fmt.Sprintf("first copy of %v %.200s", r.Databases, r.Match.String())}
+	only := r.m.to.Only
+	return []string{mayContinue, fmt.Sprintf("first copy of %v %.200s%s", r.databases, only.Match.String(), copiedSuffix(only))}
 }
 
 // mayContinue is the mark that every first copy has, whatever keys it chooses.
@@ -54,7 +54,7 @@ const mayContinue = "first copy"
 
 // AbandonFirstCopy makes the next mirror of a cluster need Replace, because programs may use the target from now on.
 func AbandonFirstCopy(ctx context.Context, login client.Login, cluster string) error {
-	to := NewTarget(login, AllDatabases)
+	to := NewTarget(login, selection.Keys{})
 	defer to.Close()
 	if err := to.Mark(ctx); err != nil {
 		return err
@@ -73,7 +73,15 @@ func (r *Mirror) Open(ctx context.Context, cluster string, to *Target, p *Progre
 	if r.m, err = toTarget(ctx, r.name, to, p); err != nil {
 		return err
 	}
-	r.m.copied.NoKeys = r.Exclusive
+	for database := range record.Databases {
+		if to.Only.HasDatabase(database) {
+			r.databases = append(r.databases, database)
+		}
+	}
+	r.m.copied.NoKeys, r.marked = r.Exclusive, r.m.copied
+	if to.Only.Renames() {
+		r.marked = &keycopy.Copied{Read: r.m.copied.Read, Write: r.m.copied.Write, Name: copiedPrefix + r.name}
+	}
 	if r.namesLosses() { // programs may have changed the earlier copies. With an empty set, these are named like the target's own.
 		r.m.copied.Name += ":none"
 	}
@@ -93,13 +101,9 @@ func (r *Mirror) Open(ctx context.Context, cluster string, to *Target, p *Progre
 
 func (r *Mirror) namesLosses() bool { return r.Exclusive && r.m.to.DryRun }
 
-// claim returns an error unless the chosen databases of the target are empty, or have an unfinished first copy.
+// claim returns an error unless the target has no keys of the selection, or an unfinished first copy.
 func (r *Mirror) claim(ctx context.Context) error {
-	databases := map[int]int64{}
-	for _, database := range r.Databases {
-		databases[database] = 0
-	}
-	keys, err := r.m.to.count(ctx, databases)
+	keys, err := r.m.to.Keys(ctx)
 	if err != nil {
 		return err
 	}
@@ -107,9 +111,9 @@ func (r *Mirror) claim(ctx context.Context) error {
 		if err := r.m.to.begin(ctx, r.name); err != nil {
 			return err
 		}
-		return r.m.copied.Add(ctx, keycopy.Marks, r.firstCopy())
+		return r.marked.Add(ctx, keycopy.Marks, r.firstCopy())
 	}
-	marks, err := r.m.copied.Contains(ctx, keycopy.Marks, r.firstCopy())
+	marks, err := r.marked.Contains(ctx, keycopy.Marks, r.firstCopy())
 	if err == nil && len(marks) < len(r.firstCopy()) {
 		return fmt.Errorf("%s is not empty (keys: %d): want an empty server, or --replace to overwrite the keys that the archive has", r.m.to.Name(), keys)
 	}
@@ -145,12 +149,27 @@ func (r *Mirror) currentRuns(ctx context.Context) (runs []string, err error) {
 	return runs, err
 }
 
-// chosen removes the names that the mirror leaves alone. A source that was a standby itself has a set of copied keys, which would take the
-// place of the target's own when they change roles again.
+// chosen removes those names at the target that the mirror leaves alone. A source that was a standby itself has a set of copied keys, which
+// would take the place of the target's own when they change roles again.
 func (r *Mirror) chosen(from keycopy.Private, database int, names []string) []string {
 	return slices.DeleteFunc(names, func(name string) bool {
-		return !r.Match.Matches([]byte(name)) || strings.HasPrefix(name, copiedPrefix+archivePrefix) || from.Omits(database, name)
+		original := r.m.to.Only.Original(name)
+		return !r.m.to.Only.Covers(name) || strings.HasPrefix(original, copiedPrefix+archivePrefix) || from.Omits(database, original)
 	})
+}
+
+// scan calls yield for the chosen keys of a database of the source, by their names at the target.
+func (r *Mirror) scan(ctx context.Context, from keycopy.Private, database int, yield func(names []string) error) error {
+	only := r.m.to.Only
+	return keycopy.Scan(ctx, from.In(database), "", func(names []string) error {
+		names = slices.DeleteFunc(names, func(name string) bool { return !only.Has(database, []byte(name)) })
+		return yield(r.chosen(from, database, only.RenameAll(names)))
+	})
+}
+
+// differ returns the comparison of a database.
+func (r *Mirror) differ(from keycopy.Private, database int) *keycopy.Differ {
+	return r.m.differFrom(withNewNames(from.In(database), r.m.to.Only), database)
 }
 
 // Compare copies all that differs. First it deletes the copies of the keys that are gone, because the others may need their room.
@@ -179,7 +198,12 @@ func (r *Mirror) Compare(ctx context.Context, from keycopy.Private) (err error) 
 	r.OnlyCopies = r.Exclusive
 	r.sumUpSurplus()
 	r.forgetMended()
-	r.Match.Warn(m.p.log)
+	m.to.Only.Match.Warn(m.p.log)
+	if r.marked != m.copied {
+		if err := r.marked.Remove(ctx, keycopy.Marks, r.firstCopy()); err != nil {
+			return err
+		}
+	}
 	return m.copied.Remove(ctx, keycopy.Marks, r.marks)
 }
 
@@ -189,10 +213,10 @@ func (r *Mirror) removeGone(ctx context.Context, from keycopy.Private) error {
 		if database == keycopy.Marks {
 			r.marks = append(r.marks, names...)
 		}
-		if !slices.Contains(r.Databases, database) {
+		if !slices.Contains(r.databases, database) {
 			return nil
 		}
-		n, err := r.m.differFrom(from.In(database), database).RemoveGone(ctx, r.chosen(from, database, names))
+		n, err := r.differ(from, database).RemoveGone(ctx, r.chosen(from, database, names))
 		r.m.p.Deleted += int64(n)
 		return err
 	})
@@ -200,8 +224,8 @@ func (r *Mirror) removeGone(ctx context.Context, from keycopy.Private) error {
 
 func (r *Mirror) compareKeys(ctx context.Context, from keycopy.Private) error {
 	header := sync.OnceFunc(func() { r.logf("the target has other values of these, and would lose them:") })
-	for _, database := range r.Databases {
-		d := r.m.differFrom(from.In(database), database)
+	for _, database := range r.databases {
+		d := r.differ(from, database)
 		if r.namesLosses() {
 			d.Replaced = func(name string) {
 				header()
@@ -209,10 +233,7 @@ func (r *Mirror) compareKeys(ctx context.Context, from keycopy.Private) error {
 			}
 		}
 		if err := r.compare(ctx, d, func(ctx context.Context, yield func([]string) error) error {
-			return keycopy.Scan(ctx, d.From.Ask, "", func(names []string) error {
-				names = slices.DeleteFunc(names, func(name string) bool { return !r.Match.Choose([]byte(name)) })
-				return yield(r.chosen(from, database, names))
-			})
+			return r.scan(ctx, from, database, yield)
 		}); err != nil {
 			return err
 		}
@@ -221,7 +242,7 @@ func (r *Mirror) compareKeys(ctx context.Context, from keycopy.Private) error {
 }
 
 func (r *Mirror) compareLibraries(ctx context.Context, from keycopy.Private) error {
-	if r.NoFunctions || from.Omits(scratch.Functions, "") {
+	if !r.m.to.Only.All() || from.Omits(scratch.Functions, "") {
 		return nil
 	}
 	wanted, err := keycopy.ReadLibraries(ctx, from.In(0))
@@ -252,14 +273,23 @@ func (r *Mirror) compare(ctx context.Context, d *keycopy.Differ, names func(cont
 
 // Renew is Compare for some keys of a database. The changes are those since the last call of either, which must have succeeded.
 func (r *Mirror) Renew(ctx context.Context, from keycopy.Private, database int, changes map[string]keycopy.Change) error {
-	if !slices.Contains(r.Databases, database) {
+	renamed := make(map[string]keycopy.Change, len(changes))
+	for name, change := range changes {
+		renamed[r.m.to.Only.Rename(name)] = change
+	}
+	return r.renew(ctx, from, database, renamed)
+}
+
+// renew is Renew for names at the target.
+func (r *Mirror) renew(ctx context.Context, from keycopy.Private, database int, changes map[string]keycopy.Change) error {
+	if !slices.Contains(r.databases, database) {
 		return nil
 	}
 	for some := range slices.Chunk(r.chosen(from, database, slices.Collect(maps.Keys(changes))), renewAtOnce) {
 		for _, name := range some {
 			delete(r.refused, changedKey{database, name})
 		}
-		d, whole := r.m.differFrom(from.In(database), database), some
+		d, whole := r.differ(from, database), some
 		if r.m.to.lacks(ctx, database) == nil { // otherwise the comparison names the keys
 			whole, d.Changes = nil, changes
 			d.Unsure = func(k *keycopy.Key) {

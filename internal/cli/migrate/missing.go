@@ -73,7 +73,7 @@ func (r *Mirror) Retry(ctx context.Context, from keycopy.Private) error {
 		refused.Set(k.database, k.name, keycopy.Change{})
 	}
 	for database, changes := range refused.Keys {
-		if err := r.Renew(ctx, from, database, changes); err != nil {
+		if err := r.renew(ctx, from, database, changes); err != nil {
 			return err
 		}
 	}
@@ -163,10 +163,10 @@ func (r *Mirror) Finish(ctx context.Context, from keycopy.Private) error {
 // again, because that would evict the next ones.
 func (r *Mirror) findAbsent(ctx context.Context, from keycopy.Private) error {
 	r.logf("looking for the keys that are missing")
-	for _, database := range r.Databases {
-		d, noDatabase := r.m.differFrom(from.In(database), database), r.m.to.lacks(ctx, database)
-		err := keycopy.Scan(ctx, d.From.Ask, "", func(names []string) (err error) {
-			names = slices.DeleteFunc(r.chosen(from, database, names), func(name string) bool { return r.refused[changedKey{database, name}] != nil })
+	for _, database := range r.databases {
+		d, noDatabase := r.differ(from, database), r.m.to.lacks(ctx, database)
+		err := r.scan(ctx, from, database, func(names []string) (err error) {
+			names = slices.DeleteFunc(names, func(name string) bool { return r.refused[changedKey{database, name}] != nil })
 			if noDatabase == nil {
 				names, err = d.Lacking(ctx, names, now()+expiresSoon.Milliseconds())
 			}

@@ -33,6 +33,8 @@ type Progress struct {
 	rounded       int64    // documents whose numbers have lost digits
 	lacking       []error  // the reasons why libraries, indexes or expiries of fields are not copied
 	start, shown  time.Time
+	// Differences holds the first keys that a dry run would change.
+	Differences []Difference
 	// forgetful holds the first streams that were copied without messages of their producers. It outlasts reset.
 	forgetful map[changedKey]bool
 	// omitted holds the names of the omitted indexes. warned holds the first warnings about them, and outlasts reset.

@@ -12,12 +12,9 @@ import (
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/deployment"
 	"github.com/quorddb/quord/internal/cli/keycopy"
-	"github.com/quorddb/quord/internal/cli/pattern"
+	"github.com/quorddb/quord/internal/cli/selection"
 	"github.com/quorddb/quord/internal/cli/target"
 )
-
-// AllDatabases stands for the number of a database if none is chosen.
-const AllDatabases = -1
 
 // maxDatabases bounds the databases without keys in INFO that are read all the same.
 const maxDatabases = 64
@@ -25,10 +22,7 @@ const maxDatabases = 64
 // Source is a deployment from which keys are copied, and the choice of them.
 type Source struct {
 	*deployment.Deployment
-	Database    int          // or AllDatabases
-	Match       *pattern.Set // nil means all keys
-	NoFunctions bool
-	NoIndexes   bool
+	selection.Keys
 }
 
 // reader returns the reader of a database, through a function that sends commands there.
@@ -52,7 +46,7 @@ type census struct {
 	all, lasting int64 // lasting keys have no expiry
 }
 
-// add adds the keys that a master has in a database, or in AllDatabases. The numbers of Quord may be some seconds old, so a database
+// add adds the keys that a master has in a database, or in all. The numbers of Quord may be some seconds old, so a database
 // without keys there may have some by now.
 func (c *census) add(ctx context.Context, m deployment.Master, chosen int) error {
 	info, err := m.Info(ctx, "keyspace")
@@ -63,7 +57,7 @@ func (c *census) add(ctx context.Context, m deployment.Master, chosen int) error
 		var database int
 		var keys, expiring int64
 		n, _ := fmt.Sscanf(name+":"+value, "db%d:keys=%d,expires=%d", &database, &keys, &expiring) // n tells of an error
-		if n >= 2 && (chosen == AllDatabases || chosen == database) {
+		if n >= 2 && (chosen == selection.AllDatabases || chosen == database) {
 			c.databases[database] += keys
 			c.all, c.lasting = c.all+keys, c.lasting+keys-expiring
 		}
@@ -75,7 +69,7 @@ func (c *census) add(ctx context.Context, m deployment.Master, chosen int) error
 func (s *Source) count(ctx context.Context) (c census, err error) {
 	masters, err := s.Masters(ctx)
 	for i := 0; i < len(masters) && err == nil; i++ {
-		err = c.add(ctx, masters[i], s.Database)
+		err = c.add(ctx, masters[i], s.From())
 	}
 	return c, err
 }
@@ -108,8 +102,8 @@ func setting(ctx context.Context, s *deployment.Server, name string) (value stri
 // databases returns the chosen databases that may have keys, and about how many keys they have.
 func (s *Source) databases(ctx context.Context) (databases []int, total int64, err error) {
 	c, err := s.count(ctx)
-	if err != nil || s.Database != AllDatabases {
-		return []int{s.Database}, c.all, err
+	if err != nil || s.Database != nil {
+		return []int{s.From()}, c.all, err
 	}
 	n, err := countDatabases(ctx, s.Deployment)
 	for database := range min(max(n, 1), maxDatabases) {
@@ -118,7 +112,7 @@ func (s *Source) databases(ctx context.Context) (databases []int, total int64, e
 	return slices.Sorted(maps.Keys(c.databases)), c.all, err
 }
 
-// each calls yield for all chosen keys.
+// each calls yield for all chosen keys, under their names at the target.
 func (s *Source) each(ctx context.Context, p *Progress, yield func(*keycopy.Key) error) error {
 	databases, keys, err := s.databases(ctx)
 	if err != nil {
@@ -128,8 +122,10 @@ func (s *Source) each(ctx context.Context, p *Progress, yield func(*keycopy.Key)
 		p.total = keys
 	}
 	for _, db := range databases {
-		r := sourceReader(s.In(db), db, p)
-		r.Names = func(ctx context.Context, yield func([]string) error) error { return s.Scan(ctx, db, s.Match, yield) }
+		r := sourceReader(s.renamed(db), db, p)
+		r.Names = func(ctx context.Context, yield func([]string) error) error {
+			return s.Scan(ctx, db, s.Match, func(names []string) error { return yield(s.RenameAll(names)) })
+		}
 		var refused error // by yield
 		err := r.Each(ctx, func(k *keycopy.Key) error {
 			p.count(k)
@@ -149,7 +145,7 @@ func (s *Source) each(ctx context.Context, p *Progress, yield func(*keycopy.Key)
 // libraries returns the libraries of all masters, ordered by name. complete is false if they are not wanted, or if some
 // cannot be copied; p then has the reasons.
 func (s *Source) libraries(ctx context.Context, p *Progress) (all []keycopy.Library, complete bool, err error) {
-	if s.NoFunctions || s.Match != nil {
+	if s.NoFunctions || s.ByName() {
 		return nil, false, nil
 	}
 	masters, err := s.Masters(ctx)

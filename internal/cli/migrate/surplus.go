@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/quorddb/quord/internal/cli/keycopy"
-	"github.com/quorddb/quord/internal/cli/pattern"
 	"github.com/quorddb/quord/internal/cli/target"
 )
 
@@ -16,13 +15,12 @@ import (
 
 // findSurplus names the chosen surplus keys, and deletes them if the user has asked for that.
 func (r *Mirror) findSurplus(ctx context.Context, from keycopy.Private) error {
-	for _, database := range r.Databases {
+	for _, database := range r.databases {
 		if r.m.to.lacks(ctx, database) != nil {
 			continue
 		}
-		d := r.m.differFrom(from.In(database), database)
-		// With the same set, keys of the target would count as matches.
-		err := r.m.to.Scan(ctx, database, pattern.NewSet(r.Match.Patterns()...), func(names []string) error {
+		d := r.differ(from, database)
+		err := r.m.to.scan(ctx, r.m.to.Only.Place(database), func(names []string) error {
 			names = slices.DeleteFunc(names, func(name string) bool { return !r.Exclusive && strings.HasPrefix(name, copiedPrefix) })
 			surplus, err := d.Surplus(ctx, r.chosen(from, database, names))
 			if err != nil {

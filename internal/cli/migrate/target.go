@@ -7,8 +7,12 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/keycopy"
+	"github.com/quorddb/quord/internal/cli/pattern"
+	"github.com/quorddb/quord/internal/cli/scratch"
+	"github.com/quorddb/quord/internal/cli/selection"
 	"github.com/quorddb/quord/internal/cli/target"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/search/catalog"
@@ -17,32 +21,33 @@ import (
 // Target is a deployment to which keys are copied.
 type Target struct {
 	*target.Redis
-	// Database gets all keys. With AllDatabases, each key keeps the number of its database.
-	Database int
+	// Only chooses the keys, and their places. A Source has the same value.
+	Only selection.Keys
 	// DryRun drops all writes.
 	DryRun bool
 
-	lacking map[int]error               // by database of the target; nil if the database exists
-	sent    map[string]*catalog.Catalog // see changeIndexes
-	claim   *claim                      // nil unless a first copy is under way
+	lacking   map[int]error               // by database of the target; nil if the database exists
+	sent      map[string]*catalog.Catalog // see changeIndexes
+	claim     *claim                      // nil unless a first copy is under way
+	hasKeys   bool                        // a dry run has found keys of the selection
+	rehearsal *scratch.Server             // gets the keys in the dry run of a file, or is nil
 }
 
 // NewTarget returns the target behind the address of a login. It does not connect yet.
-func NewTarget(l client.Login, database int) *Target {
-	return &Target{Redis: target.NewRedis(l), Database: database}
+func NewTarget(l client.Login, only selection.Keys) *Target {
+	return &Target{Redis: target.NewRedis(l), Only: only}
 }
 
-// place returns the database that gets the keys of a database of the source.
-func (t *Target) place(database int) int {
-	if t.Database == AllDatabases {
-		return database
-	}
-	return t.Database
+// scan calls yield for the names in a database of the target that belong to the selection, some at a time.
+func (t *Target) scan(ctx context.Context, place int, yield func(names []string) error) error {
+	return t.Scan(ctx, place, pattern.NewSet(t.Only.TargetPattern()), func(names []string) error {
+		return yield(slices.DeleteFunc(names, func(name string) bool { return !t.Only.Covers(name) }))
+	})
 }
 
 // lacks returns the reason why the target cannot take the keys of a database of the source, or nil. The next command reports other errors.
 func (t *Target) lacks(ctx context.Context, database int) error {
-	place := t.place(database)
+	place := t.Only.Place(database)
 	reason, known := t.lacking[place]
 	if known || place == 0 {
 		return reason
@@ -61,35 +66,60 @@ func (t *Target) lacks(ctx context.Context, database int) error {
 	return reason
 }
 
-// count returns the number of keys in the places of some databases.
+// count returns the number of keys of the selection in the places of some databases.
 func (t *Target) count(ctx context.Context, databases map[int]int64) (keys int64, err error) {
-	masters, err := t.Masters(ctx)
 	for database := range databases {
-		for i := 0; i < len(masters) && err == nil && t.lacks(ctx, database) == nil; i++ {
-			var replies []any
-			if replies, err = masters[i].In(t.place(database))(ctx, [][]any{{"DBSIZE"}}); err == nil {
-				err, _ = replies[0].(error)
-				n, _ := replies[0].(int64)
-				keys += n
-			}
+		if t.lacks(ctx, database) != nil {
+			continue
+		}
+		n, err := t.countIn(ctx, t.Only.Place(database))
+		if keys += n; err != nil {
+			return keys, err
+		}
+	}
+	return keys, nil
+}
+
+// countIn is count for one database of the target.
+func (t *Target) countIn(ctx context.Context, place int) (keys int64, err error) {
+	if t.Only.ByName() {
+		err = t.scan(ctx, place, func(names []string) error {
+			keys += int64(len(names))
+			return nil
+		})
+		return keys, err
+	}
+	masters, err := t.Masters(ctx)
+	for i := 0; i < len(masters) && err == nil; i++ {
+		var replies []any
+		if replies, err = masters[i].In(place)(ctx, [][]any{{"DBSIZE"}}); err == nil {
+			err, _ = replies[0].(error)
+			n, _ := replies[0].(int64)
+			keys += n
 		}
 	}
 	return keys, err
 }
 
-// Keys returns the number of keys in the databases that may get some.
+// Keys returns the number of its keys that belong to the selection.
 func (t *Target) Keys(ctx context.Context) (int64, error) {
+	if only := t.Only.Into(); only != selection.AllDatabases {
+		return t.count(ctx, map[int]int64{only: 0})
+	}
 	databases := map[int]int64{}
 	for database := range record.Databases {
-		databases[t.place(database)] = 0
+		databases[database] = 0
 	}
 	return t.count(ctx, databases)
 }
 
 // watchEvictions returns the function that tells a Progress if the target has evicted keys meanwhile. An eviction is no error of a write.
 func (t *Target) watchEvictions(ctx context.Context) (report func(context.Context, *Progress)) {
-	before := t.evicted(ctx)
+	before, wasSafe := t.evicted(ctx), t.evictsOnlyOthers(ctx)
 	return func(ctx context.Context, p *Progress) {
+		if wasSafe && t.evictsOnlyOthers(ctx) {
+			return
+		}
 		for addr, n := range t.evicted(ctx) {
 			earlier, known := before[addr]
 			if n < earlier { // the server has restarted
@@ -101,6 +131,19 @@ func (t *Target) watchEvictions(ctx context.Context) (report func(context.Contex
 			}
 		}
 	}
+}
+
+// evictsOnlyOthers reports whether the target is a cluster of Quord in which no policy of eviction covers a key of the selection.
+func (t *Target) evictsOnlyOthers(ctx context.Context) bool {
+	if t.Only.All() || t.DryRun {
+		return false
+	}
+	masters, err := t.Masters(ctx)
+	if err != nil {
+		return false
+	}
+	caches, known := t.Caches(ctx, masters[0])
+	return known && !slices.ContainsFunc(caches, func(k admin.Keyspace) bool { return selection.AreaOf(k.DB, k.Prefix).Overlaps(t.Only.Area()) })
 }
 
 // evicted returns the numbers of evicted keys of the servers that tell them. Each node of Quord counts those of the tablets that it leads.
@@ -133,7 +176,16 @@ func (t *Target) begin(ctx context.Context, source string) error {
 	if source == "" {
 		return t.Begin(ctx, "")
 	}
-	return t.Begin(ctx, fmt.Sprintf("import %s into %d", source, t.Database))
+	return t.Begin(ctx, "import "+t.job(source))
+}
+
+// job tells the copy of a source from other copies, which may run at the same time.
+func (t *Target) job(source string) string {
+	job := fmt.Sprintf("%s into %d", source, t.Only.Place(selection.AllDatabases))
+	if t.Only.ByName() {
+		job += " " + t.Only.Digest()
+	}
+	return job
 }
 
 // write is like Write, but sends nothing in a dry run.
@@ -162,7 +214,10 @@ func (t *Target) writer(ctx context.Context, p *Progress) (*keycopy.Writer, erro
 	w := &keycopy.Writer{Refused: p.refuse, LostMessages: p.loseMessages, Now: time.Now}
 	w.InPlace = t.IsMoving // a Redis Cluster then refuses RENAME
 	w.Ask = func(ctx context.Context, database int, commands [][]any) ([]any, error) {
-		return t.write(ctx, t.place(database), commands)
+		if t.rehearsal != nil && t.Only.Place(database) < scratch.Databases { // the keys of others count as different
+			return t.rehearsal.Ask(ctx, t.Only.Place(database), commands)
+		}
+		return t.write(ctx, t.Only.Place(database), commands)
 	}
 	if t.DryRun {
 		return w, nil

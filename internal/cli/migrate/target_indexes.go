@@ -18,7 +18,7 @@ import (
 // indexes that are dropped. p counts the indexes that were written, and gets the omitted ones. There is one refusal for each index.
 func (t *Target) storeIndexes(ctx context.Context, wanted *catalog.Catalog, p *Progress, gone func(others []string) ([]string, error),
 ) (refusals []error, err error) {
-	if t.place(0) != 0 {
+	if t.Only.Place(0) != 0 {
 		p.omitIndexes(errRenamed, wanted.Names()...)
 		return nil, nil
 	}

@@ -9,13 +9,15 @@ import (
 
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/deployment"
+	"github.com/quorddb/quord/internal/cli/selection"
 )
 
 // maxChanged bounds the changed keys of a master that wait to be copied. Beyond it, all keys are compared again.
 const maxChanged = 1 << 20
 
-// watcher collects the keys that change on a master, until its connection breaks.
+// watcher collects the chosen keys that change on a master, until its connection breaks.
 type watcher struct {
+	only selection.Keys
 	conn *client.Connection // only run receives from it
 	pong chan struct{}      // run sends the reply to catchUp
 	done chan struct{}      // closed when run has ended
@@ -33,11 +35,11 @@ type changedKey struct {
 	name     string
 }
 
-// watch subscribes to the changes of a database, or of AllDatabases.
-func watch(ctx context.Context, s *deployment.Server, database int) (*watcher, error) {
+// watch subscribes to the changes of some keys.
+func watch(ctx context.Context, s *deployment.Server, only selection.Keys) (*watcher, error) {
 	pattern := "__keyevent@*__:*"
-	if database != AllDatabases {
-		pattern = fmt.Sprintf("__keyevent@%d__:*", database)
+	if only.Database != nil {
+		pattern = fmt.Sprintf("__keyevent@%d__:*", only.From())
 	}
 	c, err := s.Connect(ctx)
 	if err != nil {
@@ -53,7 +55,7 @@ func watch(ctx context.Context, s *deployment.Server, database int) (*watcher, e
 		_ = c.Close() // returns the first error
 		return nil, s.Explain(ctx, err)
 	}
-	w := &watcher{conn: c, pong: make(chan struct{}, 1), done: make(chan struct{}), keys: map[changedKey]struct{}{}}
+	w := &watcher{only: only, conn: c, pong: make(chan struct{}, 1), done: make(chan struct{}), keys: map[changedKey]struct{}{}}
 	go w.run()
 	return w, nil
 }
@@ -109,7 +111,10 @@ func (w *watcher) catchUp() {
 
 // note records the key that a message names. w.mu is held.
 func (w *watcher) note(channel, name string) {
-	key := changedKey{name: name}
+	if !w.only.Matches([]byte(name)) {
+		return
+	}
+	key := changedKey{name: w.only.Rename(name)}
 	var event string
 	_, err := fmt.Sscanf(channel, "__keyevent@%d__:%s", &key.database, &event)
 	w.keys[key] = struct{}{}

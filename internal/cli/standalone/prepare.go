@@ -14,6 +14,7 @@ import (
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/migrate"
 	"github.com/quorddb/quord/internal/cli/redisconf"
+	"github.com/quorddb/quord/internal/cli/selection"
 	"github.com/quorddb/quord/internal/redis/eviction"
 	"github.com/quorddb/quord/internal/redis/record"
 )
@@ -64,7 +65,7 @@ func (d *Dir) importData(ctx context.Context, login client.Login, log *slog.Logg
 			log.Info("importing", "progress", line)
 		}
 	})
-	to := migrate.NewTarget(login, migrate.AllDatabases)
+	to := migrate.NewTarget(login, selection.Keys{})
 	defer to.Close()
 	if err := migrate.Import(ctx, migrate.File{Path: d.source, LoadTruncated: d.redis.AppendOnly && d.redis.LoadTruncated}, to, p); err != nil {
 		return fmt.Errorf("import %s: %w", d.source, err)

@@ -13,8 +13,8 @@ import (
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/migrate"
 	"github.com/quorddb/quord/internal/cli/moment"
+	"github.com/quorddb/quord/internal/cli/selection"
 	"github.com/quorddb/quord/internal/cli/target"
-	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/serving/promotion"
 )
 
@@ -23,7 +23,7 @@ type Options struct {
 	// Source is the id of the cluster that the archive comes from.
 	Source string
 	// Only chooses the keys.
-	Only backup.Selection
+	Only selection.Keys
 	// Replace allows a server that has keys. DeleteSurplus deletes the chosen ones that the source lacks.
 	Replace, DeleteSurplus bool
 	// Users and Keyspaces copy those too. Loaded is then called with the users that were stored, as a users.acl.
@@ -94,16 +94,11 @@ func open(ctx context.Context, login client.Login, c *target.Quord, o Options) (
 	if o.DryRun {
 		login = target.Looking(login)
 	}
-	t.server = migrate.NewTarget(login, migrate.AllDatabases)
+	t.server = migrate.NewTarget(login, o.Only)
 	t.server.DryRun, t.server.Cluster = o.DryRun, c
 	t.keys = &migrate.Mirror{
-		Match: o.Only.Match, NoFunctions: !o.Only.All(), NoIndexes: !o.Only.HasIndexes(), Replace: o.Replace, DeleteSurplus: o.DeleteSurplus,
+		Replace: o.Replace, DeleteSurplus: o.DeleteSurplus,
 		Exclusive: o.terms != nil, OnlyCopies: o.terms != nil && o.terms.Earlier != nil,
-	}
-	for database := range uint8(record.Databases) {
-		if o.Only.HasDatabase(database) {
-			t.keys.Databases = append(t.keys.Databases, int(database))
-		}
 	}
 	if err := t.prepare(ctx); err != nil {
 		return nil, errors.Join(err, t.Close(ctx, err))
@@ -153,7 +148,7 @@ func (t *Target) Cluster() string {
 }
 
 // Only implements archive.Mirror.
-func (t *Target) Only() backup.Selection { return t.o.Only }
+func (t *Target) Only() selection.Keys { return t.o.Only }
 
 // IsTemporary implements archive.Mirror.
 func (t *Target) IsTemporary(err error) bool { return target.MayPass(err) }

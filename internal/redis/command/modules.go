@@ -58,6 +58,10 @@ func formatOfRestore(args [][]byte) format.Number {
 
 // formatOfStore is the OptionFormat of QUORD.STORE: the first format with the type and the elements of the part.
 func formatOfStore(args [][]byte) format.Number {
+	if storesIfAbsent(args) {
+		_, since := typeOfPart(args[4])
+		return max(format.MissingKeys.Since, since)
+	}
 	if parts.TypeOf(args[3]) == parts.Stream {
 		room := parts.Size // no backup has a part with more elements, and the tablet checks the format too
 		p, err := parts.ParseWhile(bytes.Join(args[3:], nil), func() bool { room--; return room >= 0 })

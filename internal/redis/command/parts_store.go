@@ -24,15 +24,20 @@ const unfinishedFor = 24 * 60 * 60 * 1000
 
 const errNoEarlierPart = "NOPART the earlier parts of this key are not stored: begin it again"
 
-// evalQuordStore implements QUORD.STORE key time piece [piece ...]. The pieces together are a part of the key (package parts). The
+// evalQuordStore implements QUORD.STORE key time [NX] piece [piece ...]. The pieces together are a part of the key (package parts). The
 // first part replaces the key, and the last one makes it visible (but see growsVisibly). A part that an unfinished key has already is ignored.
 // View.MaxValue does not apply, because the key may have been stored under a higher limit.
 //
 // If time is not 0, the expiries are later by as much as the tablet's time is. The reply is 1, or 0 if the key has expired.
+// NX takes only a whole key, and replies -1 if the key exists.
 func evalQuordStore(v eval.View, args [][]byte, out []byte) []byte {
-	key, encoded := args[1], args[3]
-	if len(args) > 4 {
-		encoded = bytes.Join(args[3:], nil)
+	key, pieces, ifAbsent := args[1], args[3:], storesIfAbsent(args) && v.Format().Has(format.MissingKeys)
+	if ifAbsent {
+		pieces = pieces[1:]
+	}
+	encoded := pieces[0]
+	if len(pieces) > 1 {
+		encoded = bytes.Join(pieces, nil)
 	}
 	since, ok := resp.ParseInt(args[2])
 	var p parts.Part
@@ -51,8 +56,15 @@ func evalQuordStore(v eval.View, args [][]byte, out []byte) []byte {
 		return resp.AppendError(out, eval.ErrNotInteger)
 	case err != nil:
 		return resp.AppendError(out, "ERR "+err.Error())
+	case ifAbsent && (p.Number > 0 || !p.Last):
+		return resp.AppendError(out, "ERR NX takes only a key of one part")
 	case since != 0:
 		shiftExpiries(&p, v.Now()-since)
+	}
+	if ifAbsent {
+		if _, found := eval.Peek(v, key); found {
+			return resp.AppendInt(out, -1)
+		}
 	}
 	if p.ExpireAt != 0 && p.ExpireAt <= v.Now() {
 		v.Delete(key)
@@ -83,6 +95,11 @@ func evalQuordStore(v eval.View, args [][]byte, out []byte) []byte {
 		v.Notify(eval.GenericEvent, "restore", key)
 	}
 	return resp.AppendInt(out, 1)
+}
+
+// storesIfAbsent reports whether QUORD.STORE has the option NX. No part begins with these bytes.
+func storesIfAbsent(args [][]byte) bool {
+	return len(args) > 4 && bytes.EqualFold(args[3], []byte("nx"))
 }
 
 // growsVisibly reports whether a part belongs to a bitmap that the history cannot record at once. Each of its parts is then an ordinary

@@ -42,7 +42,7 @@ var backupCommands = []eval.Spec{
 		Name: "quord.store", Summary: "Stores a part of a key from a backup.",
 		Since: "0.1.0", Complexity: "O(N) where N is the size of the part.", Format: format.Backups.Since,
 		Arity: -4, Flags: eval.Write | eval.DenyOOM | eval.NoScript | eval.NoMulti | eval.StaysAtTablet, First: 1, Last: 1, Step: 1, KeyFlags: "OW update", Categories: eval.KeyspaceCategory | eval.DangerousCategory,
-		Arguments: []eval.Argument{eval.KeyArg, {Name: "time", Type: "integer"}, {Name: "piece", Type: "string", Multiple: true}},
+		Arguments: []eval.Argument{eval.KeyArg, {Name: "time", Type: "integer"}, eval.Optional(eval.Word("NX")), {Name: "piece", Type: "string", Multiple: true}},
 		Scope:     eval.OneRecord, Eval: evalQuordStore, OptionFormat: formatOfStore,
 	},
 }

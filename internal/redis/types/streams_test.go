@@ -11,6 +11,7 @@ import (
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/deployment"
 	"github.com/quorddb/quord/internal/cli/migrate"
+	"github.com/quorddb/quord/internal/cli/selection"
 )
 
 // newTestNode starts a node with two tablets, of which {a} and {b} are in different ones.
@@ -39,11 +40,11 @@ func (k *keys) say(lines ...string) (reply string) {
 func copyThroughAFile(t *testing.T, from, to client.Login) {
 	t.Helper()
 	var file bytes.Buffer
-	source, target := deployment.New(from), migrate.NewTarget(to, 0)
+	source, target := deployment.New(from), migrate.NewTarget(to, selection.Keys{Database: new(0)})
 	defer source.Close()
 	defer target.Close()
 	progress := func() *migrate.Progress { return migrate.NewProgress(io.Discard, func(string) {}) }
-	must(t, migrate.Export(t.Context(), &migrate.Source{Deployment: source}, &file, progress()))
+	must(t, migrate.Export(t.Context(), &migrate.Source{Deployment: source, Keys: target.Only}, &file, progress()))
 	must(t, migrate.Import(t.Context(), migrate.File{Path: "-", Stdin: &file}, target, progress()))
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/migrate"
 	"github.com/quorddb/quord/internal/cli/pattern"
+	"github.com/quorddb/quord/internal/cli/selection"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
 )
@@ -152,10 +153,10 @@ func checkTypes(t *testing.T, types map[*eval.Type]sample) {
 
 	login.Protocol = 2
 	var file bytes.Buffer
-	servers := migrate.NewTarget(login, 0)
+	servers := migrate.NewTarget(login, selection.Keys{Database: new(0)})
 	defer servers.Close()
 	progress := func() *migrate.Progress { return migrate.NewProgress(io.Discard, quiet.Show) }
-	must(t, migrate.Export(ctx, &migrate.Source{Deployment: servers.Deployment}, &file, progress()))
+	must(t, migrate.Export(ctx, &migrate.Source{Deployment: servers.Deployment, Keys: servers.Only}, &file, progress()))
 	k.do("FLUSHALL")
 	must(t, migrate.Import(ctx, migrate.File{Path: "-", Stdin: &file}, servers, progress()))
 	k.check("an export", first)
