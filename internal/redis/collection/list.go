@@ -2,6 +2,7 @@ package collection
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/quorddb/quord/internal/base/codec"
 	"github.com/quorddb/quord/internal/redis/record"
@@ -248,6 +249,38 @@ func (l *List) Each(index int, fn func(value []byte) bool) {
 		}
 		index += int(s.count - within)
 		l.large.Scan(listKey(s.position()+within), listKey(s.position()+s.count), func(_, value []byte) bool {
+			more = fn(value)
+			return more
+		})
+	}
+}
+
+// EachFromEnd is like Each for all elements, from the last one to the first.
+func (l *List) EachFromEnd(fn func(value []byte) bool) {
+	if l.large == nil {
+		offsets := make([]int32, 0, maxEntries)
+		for i := first; l.packed.more(i); _, i = l.packed.at(i) {
+			offsets = append(offsets, int32(i))
+		}
+		for _, i := range slices.Backward(offsets) {
+			if value, _ := l.packed.at(int(i)); !fn(value) {
+				return
+			}
+		}
+		return
+	}
+	if l.paged != nil {
+		l.paged.main.DescendAt(l.length-1, func(_, value []byte) bool { return fn(value) })
+		return
+	}
+	for more, index := true, l.length-1; more && index >= 0; {
+		p, within := l.tree.index(uint64(index))
+		s := p.stretch()
+		if s == nil || within >= s.count {
+			return // the list is damaged, so the command has no effect
+		}
+		index -= int(within + 1)
+		l.large.Descend(listKey(s.position()), listKey(s.position()+within+1), func(_, value []byte) bool {
 			more = fn(value)
 			return more
 		})

@@ -98,6 +98,15 @@ func TestList(t *testing.T) {
 				if l.Len() != len(model) || !slices.Equal(got, model[from:]) {
 					t.Fatalf("%d elements, want %d; from %d: %q, want %q", l.Len(), len(model), from, got, model[from:])
 				}
+				if got = got[:0]; from < len(model) {
+					l.EachFromEnd(func(value []byte) bool {
+						got = append(got, string(value))
+						return from == 0 || len(got) < len(model)-from
+					})
+				}
+				if slices.Reverse(got); !slices.Equal(got, model[from:]) {
+					t.Fatalf("from the end to %d: %q, want %q", from, got, model[from:])
+				}
 				if len(model) > 0 {
 					i := index()
 					if value := l.Get(i); string(value) != model[i] {

@@ -2,7 +2,9 @@ package list
 
 import (
 	"bytes"
+	"slices"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
@@ -258,15 +260,14 @@ func evalLRem(v eval.View, args [][]byte, out []byte) []byte {
 		return resp.AppendError(out, eval.ErrWrongType)
 	}
 	var matches []int
-	i := 0
-	l.Each(0, func(value []byte) bool {
-		if bytes.Equal(value, args[3]) {
-			matches = append(matches, i)
-		}
-		i++
-		return count <= 0 || int64(len(matches)) < count
+	fromEnd := count < 0 && v.Format().Has(format.ListsFromTheEnd)
+	search(&l, args[3], fromEnd, 0, func(i int) bool {
+		matches = append(matches, i)
+		return int64(len(matches)) != count && (!fromEnd || -int64(len(matches)) != count)
 	})
-	if count < 0 && uint64(len(matches)) > uint64(-count) {
+	if fromEnd {
+		slices.Reverse(matches)
+	} else if count < 0 && uint64(len(matches)) > uint64(-count) {
 		matches = matches[len(matches)+int(count):]
 	}
 	for removed, at := range matches {

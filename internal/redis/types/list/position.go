@@ -2,9 +2,9 @@ package list
 
 import (
 	"bytes"
-	"math"
 	"slices"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/collection"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -83,30 +83,62 @@ const matchBytes = 8
 
 // find returns the indexes of the matches.
 func (o *listPosition) find(v eval.View, l *collection.List, value []byte) (matches []int) {
-	from, i := 0, 0
-	if o.rank < 0 && o.maxLen > 0 { // only the end of the list counts
-		from = int(max(int64(l.Len())-o.maxLen, 0))
-	}
 	skip := o.rank - 1
-	l.Each(from, func(element []byte) bool {
-		if bytes.Equal(element, value) {
-			if o.rank < 0 || skip == 0 {
-				v.Hold(matchBytes)
-				matches = append(matches, from+i)
-			} else {
-				skip--
-			}
-		}
-		i++
-		return o.rank < 0 || (o.maxLen == 0 || int64(i) < o.maxLen) && (o.count == 0 || int64(len(matches)) < o.count)
-	})
 	if o.rank < 0 {
+		skip = -(o.rank + 1)
+	}
+	if o.rank < 0 && !v.Format().Has(format.ListsFromTheEnd) {
+		matches = o.allInEnd(v, l, value)
 		slices.Reverse(matches)
-		skip = -max(o.rank, -math.MaxInt64) - 1
 		matches = matches[min(skip, int64(len(matches))):]
 		if o.count > 0 {
 			matches = matches[:min(o.count, int64(len(matches)))]
 		}
+		return matches
 	}
+	search(l, value, o.rank < 0, o.maxLen, func(i int) bool {
+		if skip > 0 {
+			skip--
+			return true
+		}
+		v.Hold(matchBytes)
+		matches = append(matches, i)
+		return int64(len(matches)) != o.count
+	})
 	return matches
+}
+
+// allInEnd returns the indexes of all matches among the last maxLen elements, in ascending order.
+func (o *listPosition) allInEnd(v eval.View, l *collection.List, value []byte) (matches []int) {
+	i := 0
+	if o.maxLen > 0 {
+		i = int(max(int64(l.Len())-o.maxLen, 0))
+	}
+	l.Each(i, func(element []byte) bool {
+		if bytes.Equal(element, value) {
+			v.Hold(matchBytes)
+			matches = append(matches, i)
+		}
+		i++
+		return true
+	})
+	return matches
+}
+
+// search calls found with the index of each element that equals value, until found returns false. It compares at most maxLen elements;
+// 0 means all.
+func search(l *collection.List, value []byte, fromEnd bool, maxLen int64, found func(index int) bool) {
+	i, step := -1, 1
+	if fromEnd {
+		i, step = l.Len(), -1
+	}
+	compare := func(element []byte) bool {
+		i, maxLen = i+step, maxLen-1
+		return (!bytes.Equal(element, value) || found(i)) && maxLen != 0
+	}
+	if fromEnd {
+		l.EachFromEnd(compare)
+	} else {
+		l.Each(0, compare)
+	}
 }
