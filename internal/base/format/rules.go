@@ -13,6 +13,7 @@ var (
 	CountedMessages = define(eight, "A script that uses the result of PUBLISH to a computed channel gets the number of subscribers.")
 	MatchedScans    = define(eight, "KEYS, SCAN and RANDOMKEY in a script or a transaction read only the values that they need, so long values do not count as their work.")
 	ListsFromTheEnd = define(eight, "LREM with a negative count and LPOS with a negative RANK search a long list from its end.")
+	BuiltStreams    = define(eight, "RESTORE of a stream builds whole pages, and counts less work.")
 	UserLimits      = define(eight, "`quord users limit` bounds the connections and the work of a user.")
 	MissingKeys     = define(eight, "`quord restore --missing-only` stores a key only if it is absent.")
 )

@@ -2,11 +2,13 @@ package collection
 
 import (
 	"encoding/binary"
+	"iter"
 	"math"
 	"slices"
 
 	"github.com/quorddb/quord/internal/base/codec"
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/redis/pages"
 	"github.com/quorddb/quord/internal/redis/record"
 )
 
@@ -96,7 +98,28 @@ func (x *Stream) SetLast(last StreamID, added *uint64, maxDeleted *StreamID) {
 }
 
 // Add adds an entry with an ID above Last. fields alternates fields and values.
-func (x *Stream) Add(id StreamID, fields [][]byte) {
+func (x *Stream) Add(id StreamID, fields [][]byte) { x.add(nil, id, fields) }
+
+// Fill creates a stream with entries in the order of their IDs.
+func (x *Stream) Fill(entries iter.Seq2[StreamID, [][]byte]) {
+	x.Create()
+	if !x.Format().Has(format.BuiltStreams) {
+		for id, fields := range entries {
+			x.Add(id, fields)
+		}
+		return
+	}
+	tree := x.paged.main.Build()
+	for id, fields := range entries {
+		if x.Length == 0 || id.Compare(x.Last) > 0 { // a payload may repeat the ID 0-0
+			x.add(&tree, id, fields)
+		}
+	}
+	tree.Finish()
+}
+
+// add implements Add. The entry goes to tree, unless that is nil.
+func (x *Stream) add(tree *pages.Builder, id StreamID, fields [][]byte) {
 	x.Create()
 	size := 0
 	for _, f := range fields {
@@ -108,9 +131,12 @@ func (x *Stream) Add(id StreamID, fields [][]byte) {
 		b = codec.AppendBlob(b, f)
 	}
 	k := entryKey(id)
-	if x.paged != nil {
+	switch {
+	case tree != nil:
+		tree.Add(k, b)
+	case x.paged != nil:
 		x.paged.main.Put(k, b)
-	} else {
+	default:
 		x.large.Put(slices.Clone(k), slices.Clone(b)) // so that both stay on the stack
 	}
 	x.bytes += elementSize(k, b)

@@ -122,10 +122,9 @@ func dumpedProducers(v eval.View, x *collection.Stream, room *eval.PayloadRoom) 
 // storeStream stores a stream under a key that does not exist.
 func storeStream(v eval.View, key []byte, value *rdb.Value) {
 	x, _, _ := collection.OpenStream(v, key)
-	x.Create()
-	for e := range value.Entries() {
-		x.Add(restoredID(e.ID), e.Fields)
-	}
+	x.Fill(func(yield func(collection.StreamID, [][]byte) bool) {
+		value.Entries()(func(e rdb.StreamEntry) bool { return yield(restoredID(e.ID), e.Fields) })
+	})
 	info := value.Stream()
 	added, deleted := info.Added, restoredID(info.Deleted)
 	x.SetLast(restoredID(info.Last), &added, &deleted)
