@@ -187,7 +187,7 @@ func (r *Run) Call(l *Library, name string, out []byte) (reply []byte, err error
 		s := lua.NewState(globals[r.Version].load, r.Limits)
 		defer r.end(s)
 		r.begin(s)
-		r.code = l.code
+		r.code, r.called = l.code, name
 		if err := r.load(s, l); err != nil {
 			return r.fail(err, name, out)
 		}
@@ -237,15 +237,18 @@ func registerFunction(c lua.Call) int {
 	default:
 		problem = "wrong number of arguments to redis.register_function"
 	}
+	compiling := r.called == "" // a call registers the same names again, so they need no check
 	switch {
 	case problem != "":
-	case !isName(f.Name):
+	case compiling && !isName(f.Name):
 		problem = strings.TrimPrefix(errName.Error(), "ERR ")
-	case r.hasFunction(f.Name):
+	case compiling && r.hasFunction(f.Name):
 		problem = "Function already exists in the library"
 	default:
 		c.State().Allocate(len(f.Name) + len(f.Description) + functionBytes)
-		r.functions = append(r.functions, f)
+		if compiling || f.Name == r.called {
+			r.functions = append(r.functions, f)
+		}
 		return 0
 	}
 	return fail(c, true, problem)
