@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -18,12 +19,14 @@ import (
 func (a *app) users() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "users",
-		Short: "Load users from a file, or print them",
-		Long:  "The file has the form of Redis' users.acl. ACL SETUSER and ACL DELUSER change single users.",
-		Args:  unknownVerb,
-		RunE:  missingVerb,
+		Short: "The users with their loads and limits",
+		Long: "Show each user's load in the last 10 to 20 seconds, summed over all nodes, and its limits on each node. Work is a share of one core.\n" +
+			"The exit code is 1 if a node has not answered. ACL SETUSER and ACL DELUSER change single users.",
+		Example: "  quord users --addr 10.0.0.1:6379",
+		Args:    unknownVerb,
 	}
-	cmd.AddCommand(a.usersLoad(), a.usersDump())
+	a.showUsers(cmd)
+	cmd.AddCommand(a.usersLimit(), a.usersLoad(), a.usersDump())
 	return cmd
 }
 
@@ -127,16 +130,17 @@ func (a *app) hashedUsers(name string) (string, error) {
 	}
 	var hashed strings.Builder
 	for _, u := range users {
-		hashed.WriteString(u.Line() + "\n")
+		hashed.WriteString(u.Lines())
 	}
 	return hashed.String(), nil
 }
 
 func (a *app) usersDump() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:     "dump",
-		Short:   "Print the users as a file for load",
-		Long:    "Print the users as a file for `quord users load`. It has the hashes of their passwords, and lacks the default user until that is changed.",
+		Use:   "dump",
+		Short: "Print the users as a file for load",
+		Long: "Print the users as a file for `quord users load`. It has the hashes of their passwords, and lacks the default user until that is changed.\n" +
+			"Redis can read the file, so it lacks the limits of users.",
 		Example: "  quord users dump > users.acl",
 		Args:    args(cobra.NoArgs),
 	}
@@ -149,6 +153,11 @@ func (a *app) usersDump() *cobra.Command {
 			return err
 		}
 		lines := strings.FieldsFunc(fmt.Sprint(reply), func(r rune) bool { return r == '\n' })
+		all := len(lines)
+		lines = slices.DeleteFunc(lines, func(line string) bool { return strings.HasPrefix(line, acl.LimitWord+" ") })
+		if len(lines) < all {
+			fmt.Fprintf(a.err, "quord: the file lacks the limits of %s, which `quord users` shows\n", plural(all-len(lines), "user"))
+		}
 		if t.asJSON {
 			return printJSON(a.out, map[string]any{"users": lines})
 		}

@@ -18,7 +18,7 @@ func (n *Node) consoleConfig() httpd.Config {
 		Gate: n.tls.gate, Login: n.metricsLogin(), Expendable: n.expendable, Log: n.log, Build: n.build,
 		Sources: []httpd.Source{
 			n.coreMetrics, n.hintMetrics, n.healthMetrics, n.storeMetrics, n.worker.sync.times.metrics, n.peerMetrics, n.publisherMetrics, n.serverMetrics, n.tls.metrics,
-			n.searchMetrics,
+			n.searchMetrics, n.userMetrics,
 		},
 	}
 }

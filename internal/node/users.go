@@ -30,7 +30,7 @@ func (b *backend) ChangeUsers(ctx context.Context, change acl.Change) error {
 	// behind reports whether this node's copy still has the users that the change was computed from.
 	behind := func(users acl.Users) bool {
 		same := func(s acl.Stored) bool { return users.Of(string(s.Name)).Revision == s.Revision }
-		pending := func(s acl.Stored) bool { return same(s) && !slices.Equal(users.Of(string(s.Name)).Text, s.Text) }
+		pending := func(s acl.Stored) bool { return same(s) && !users.Of(string(s.Name)).Equal(s) }
 		if outdated {
 			return !slices.ContainsFunc(change.Users, func(s acl.Stored) bool { return !same(s) })
 		}

@@ -104,12 +104,18 @@ func TestAStandbyGetsUsersAndKeyspaces(t *testing.T) {
 	ctx := within(t, 3*time.Minute, "the standby")
 	fillBlobs(ctx, t, from.db, "job:", 3)
 	from.do(ctx, t, "QUORD.KEYSPACE SET PREFIX job: MAXMEMORY 1mb TOGETHER", "QUORD.KEYSPACE SET PREFIX old: READ stale=5s",
-		"ACL SETUSER former on nopass", "ACL SETUSER copier off")
+		"ACL SETUSER former on nopass", "ACL SETUSER copier off", "QUORD.USERS LIMIT former MAXCLIENTS 7")
 	to.do(ctx, t, "ACL SETUSER copier on >own ~* +@all", "ACL SETUSER local off")
 	from.archive(ctx, t)
 	standby := to.follow(ctx, t, from, "--users", "--keyspaces", "--user", "copier", "--password", "own")
 	awaitReply(ctx, t, to.db, 96, "DBSIZE")
 	awaitReply(ctx, t, to.db, "[copier default former local]", "ACL", "USERS")
+	awaitReply(ctx, t, to.db, "limit former maxclients 7 ", "QUORD.USERS", "DUMP")
+	from.do(ctx, t, "QUORD.USERS LIMIT former MAXCLIENTS 0")
+	until(ctx, t, func() bool {
+		return !strings.Contains(to.db.Do(ctx, "QUORD.USERS", "DUMP").Val().(string), "limit former")
+	},
+		func() string { return "the standby keeps a limit that has ended" })
 	expect(ctx, t, to.Node, 0, `"old:"`, "keyspace", "list", "--json")
 	expect(ctx, t, to.Node, 0, "s behind the cluster ", "status")
 

@@ -52,6 +52,7 @@ var exceptions = map[string]kind{
 	"internal/cluster/peer":             shell,
 
 	"internal/front/latency":  pure,
+	"internal/front/quota":    pure,
 	"internal/front/topology": pure,
 	"internal/cli/keycopy":    pure,
 	"internal/cli/lineage":    pure,

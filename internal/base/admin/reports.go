@@ -53,7 +53,9 @@ type Clients struct {
 	// The load of a group includes its closed connections.
 	Costliest            []ClientGroup `json:"costliest"`
 	CostliestConnections []Connection  `json:"costliest_connections"`
-	Missing              []MissingNode `json:"missing_nodes"`
+	// Users begins with the user that has the most work.
+	Users   []UserLoad    `json:"users"`
+	Missing []MissingNode `json:"missing_nodes"`
 }
 
 // ClientGroup sums up the connections with the same host, user, name and library.

@@ -42,7 +42,7 @@ func (l *loader) loadUsers(users []acl.Named) (err error) {
 				return fmt.Errorf("DISABLE_COMMANDS: %.64q is no command", name)
 			}
 		}
-		l.Users += u.Line() + "\n"
+		l.Users += u.Lines()
 		if isDefault(u) && u.Enabled && u.NoPassword {
 			if err := l.checkOpen(); err != nil {
 				return err

@@ -9,17 +9,32 @@ import (
 	"strings"
 
 	"github.com/quorddb/quord/internal/cli/keycopy"
+	"github.com/quorddb/quord/internal/redis/acl"
 )
 
-// user is a line of QUORD.USERS DUMP: "user NAME RULE ...".
-type user struct{ name, line string }
+// user is a line of QUORD.USERS DUMP: "user NAME RULE ...". limits is the line that follows it if the user has limits.
+type user struct{ name, line, limits string }
+
+// lines returns the text that gives a present user these rules and limits.
+func (u user) lines(present user) string {
+	if u.limits == "" && present.limits != "" {
+		return u.line + acl.Limits{}.Line(u.name)
+	}
+	return u.line + u.limits
+}
 
 // usersIn returns the users of a dump by their quoted names.
 func usersIn(dump string) map[string]user {
 	all := map[string]user{}
 	for line := range strings.Lines(dump) {
-		name, _, _ := strings.Cut(strings.TrimPrefix(line, "user "), " ")
-		all[strconv.QuoteToASCII(name)] = user{name, line}
+		word, rest, _ := strings.Cut(line, " ")
+		name, _, _ := strings.Cut(rest, " ")
+		quoted := strconv.QuoteToASCII(name)
+		if word == acl.LimitWord {
+			all[quoted] = user{name, all[quoted].line, line}
+		} else {
+			all[quoted] = user{name: name, line: line}
+		}
 	}
 	return all
 }
@@ -56,10 +71,10 @@ func (p *policies) copyUsers(ctx context.Context, dump string) error {
 		switch u := wanted[name]; {
 		case u == present[name]:
 		case u.name == own:
-			p.ownUser = u.line
+			p.ownUser = u.lines(present[name])
 			p.say(fmt.Sprintf("this command runs as the user %s, which therefore gets the password and rights of the source only at %s", name, p.switchOver()))
 		default:
-			changed.WriteString(u.line)
+			changed.WriteString(u.lines(present[name]))
 		}
 	}
 	return p.storeUsers(ctx, changed.String())

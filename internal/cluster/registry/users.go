@@ -2,6 +2,7 @@ package registry
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/acl"
@@ -16,6 +17,9 @@ func (r *Registry) Users() acl.Users { return r.users }
 func (r *Registry) changeUsers(c *acl.Change) *Error {
 	if !r.settings.Has(format.Users) {
 		return refuse(ErrFormat, "users need format %d, and the cluster uses format %d", format.Users.Since, r.settings.Format)
+	}
+	if !r.settings.Has(format.UserLimits) && slices.ContainsFunc(c.Users, func(s acl.Stored) bool { return s.Limits != acl.Limits{} }) {
+		return refuse(ErrFormat, "limits of users need format %d, and the cluster uses format %d", format.UserLimits.Since, r.settings.Format)
 	}
 	next, err := r.users.Changed(*c, r.revision+1)
 	switch {

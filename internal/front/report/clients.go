@@ -99,7 +99,7 @@ func (r *Reports) Clients(ctx context.Context, v Viewer, count int) (admin.Clien
 	if err != nil {
 		return admin.Clients{}, err
 	}
-	out := admin.Clients{Missing: missing}
+	out := admin.Clients{Missing: missing, Users: r.sumUsers(v, answers)}
 	for _, a := range answers {
 		out.Total, out.Groups = out.Total+a.Total, append(out.Groups, a.Groups...)
 		for _, c := range a.Connections {

@@ -7,6 +7,6 @@
 // Cost: a node sends nothing until a user asks or makes a change. Ordinary commands do not pass this package, and a
 // connection only when it closes.
 //
-// Concurrency: any goroutine may use Reports. At most one goroutine tells the other nodes of changes. Changes.mu and Loads.mu
+// Concurrency: any goroutine may use Reports. At most one goroutine tells the other nodes of changes. Changes.mu, Loads.mu and Totals.mu
 // are leaves.
 package report

@@ -16,21 +16,33 @@ const maxClosedGroups = 1024
 type Counts struct {
 	Commands, Bytes int64
 	Work            time.Duration
+	// Held is the time for which the limit of the user's work has held the connection back, and Refused the commands that it has refused.
+	Held    time.Duration
+	Refused int64
+}
+
+// Cost returns the work together with that of short commands and of bytes, as admin.Load.Cost counts it.
+func (c Counts) Cost() time.Duration {
+	return c.Work + time.Duration(c.Commands)*time.Microsecond + time.Duration(c.Bytes)
 }
 
 // Since returns the growth from earlier counts.
 func (c Counts) Since(earlier Counts) Counts {
-	return Counts{c.Commands - earlier.Commands, c.Bytes - earlier.Bytes, c.Work - earlier.Work}
+	return Counts{c.Commands - earlier.Commands, c.Bytes - earlier.Bytes, c.Work - earlier.Work, c.Held - earlier.Held, c.Refused - earlier.Refused}
 }
 
 func (c Counts) plus(other Counts) Counts {
-	return Counts{c.Commands + other.Commands, c.Bytes + other.Bytes, c.Work + other.Work}
+	return Counts{c.Commands + other.Commands, c.Bytes + other.Bytes, c.Work + other.Work, c.Held + other.Held, c.Refused + other.Refused}
 }
 
 // Over returns the rates of counts that have accrued in some time, but at least in a second.
 func (c Counts) Over(d time.Duration) admin.Load {
-	rate := func(n int64) int64 { return int64(math.Round(float64(n) / max(d, time.Second).Seconds())) }
+	rate := perSecond(d)
 	return admin.Load{CommandsPerSecond: rate(c.Commands), BytesPerSecond: rate(c.Bytes), WorkMicrosPerSecond: rate(c.Work.Microseconds())}
+}
+
+func perSecond(d time.Duration) func(n int64) int64 {
+	return func(n int64) int64 { return int64(math.Round(float64(n) / max(d, time.Second).Seconds())) }
 }
 
 // Loads holds the two periods that the loads of a node's clients cover, and the counts of the connections that have closed in them.

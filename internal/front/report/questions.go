@@ -36,6 +36,8 @@ type Config struct {
 	// Slow returns this node's slow log, the oldest entry first. Connections returns its clients.
 	Slow        func() []Slow
 	Connections func() []admin.Connection
+	// Users returns all users, ordered by name.
+	Users func() []User
 	// Stopping ends the work in the background.
 	Stopping context.Context
 	Now      func() time.Time
@@ -46,6 +48,7 @@ type Config struct {
 type Reports struct {
 	Changes Changes
 	Loads   Loads
+	Totals  Totals
 
 	cfg Config
 }
@@ -73,6 +76,7 @@ type answer struct {
 	Culprits    []Slow              `json:"culprits,omitempty"`
 	Groups      []admin.ClientGroup `json:"groups,omitempty"`
 	Connections []admin.Connection  `json:"connections,omitempty"`
+	Users       []admin.UserLoad    `json:"users,omitempty"`
 	Changes     []Change            `json:"changes,omitempty"`
 
 	node string
@@ -97,7 +101,9 @@ func (r *Reports) answer(q question) answer {
 	case q.Slowlog != nil && q.Slowlog.Count > 0:
 		return ownSlowlog(r.cfg.Slow(), *q.Slowlog)
 	case q.Clients > 0:
-		return ownClients(r.cfg.Connections(), r.Loads.closedGroups(r.cfg.Now()), q.Clients)
+		a := ownClients(r.cfg.Connections(), r.Loads.closedGroups(r.cfg.Now()), q.Clients)
+		a.Users = r.ownUsers(max(q.Clients, leastGroups))
+		return a
 	case q.Changes != nil:
 		return answer{Changes: r.Changes.answer(q.Changes)}
 	}

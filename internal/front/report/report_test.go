@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/redis/acl"
 	"github.com/quorddb/quord/internal/redis/command"
 )
 
@@ -38,6 +39,9 @@ func (n *network) add(t *testing.T, id string, slow []Slow, connections []admin.
 	r := New(Config{
 		Self: id, Stopping: t.Context(), Now: time.Now, Log: slog.New(slog.DiscardHandler),
 		Slow: func() []Slow { return slices.Clone(slow) }, Connections: func() []admin.Connection { return slices.Clone(connections) },
+		Users: func() []User {
+			return []User{{Name: "idle"}, {Name: "shop", Limits: acl.Limits{Clients: 9}, Connections: 2, Recent: Counts{Commands: 1000, Held: time.Second}}}
+		},
 		Ring: func(context.Context) (ring admin.Ring, _ error) {
 			for id := range n.nodes {
 				ring.Nodes = append(ring.Nodes, admin.Node{ID: id, Addr: id, State: "up"})
@@ -196,6 +200,23 @@ func TestARestartedNodeCatchesUp(t *testing.T) {
 	})
 }
 
+// An operator sees what a user takes of the whole cluster. The names of idle users need the right to list them.
+func TestUsersAreSummedAcrossNodes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var n network
+		a := n.add(t, "a", nil, nil)
+		n.add(t, "b", nil, nil)
+		shop := admin.UserLoad{
+			Name: "shop", Limits: admin.UserLimits{MaxClients: 9}, Connections: 4, CommandsPerSecond: 2000, WorkMicrosPerSecond: 2000, HeldMicrosPerSecond: 2e6,
+		}
+		for rules, want := range map[string][]admin.UserLoad{"+@all": {shop, {Name: "idle"}}, "+@all -acl": {shop}} {
+			if all, err := a.Clients(t.Context(), viewer(t, rules), 2); err != nil || !slices.Equal(all.Users, want) {
+				t.Errorf("%s: %+v, %v", rules, all.Users, err)
+			}
+		}
+	})
+}
+
 // A program's pool is spread over the nodes, and shows as one row.
 func TestClientsAreGroupedAcrossNodes(t *testing.T) {
 	var n network
@@ -290,6 +311,7 @@ func TestClosedConnectionsKeepTheirLoad(t *testing.T) {
 	r := New(Config{
 		Now: func() time.Time { return now }, Ring: func(context.Context) (admin.Ring, error) { return admin.Ring{}, nil },
 		Ask: func([]byte, time.Duration) map[string][]byte { return nil }, Connections: func() []admin.Connection { return nil },
+		Users: func() []User { return nil },
 	})
 	check := func(after time.Duration, want ...admin.ClientGroup) {
 		t.Helper()

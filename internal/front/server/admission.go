@@ -18,26 +18,22 @@ func (c *Config) maxUnauthenticated() int {
 	return min(max(c.MaxClients/2, minUnauthenticated), c.MaxClients)
 }
 
-// addSession registers a session for a new connection, or returns nil if the server is full. If it replaced an
-// unauthenticated session, it returns that one as evicted, and the caller closes it after releasing s.mu. s.mu is held.
-func (s *Server) addSession(conn net.Conn) (c, evicted *session) {
-	full := len(s.sessions) >= s.cfg.MaxClients && conn.RemoteAddr() != setupAddr
-	if full || !s.users.Open() && s.unauthenticated.Len() >= s.cfg.maxUnauthenticated() {
-		oldest := s.unauthenticated.Front()
-		if oldest == nil {
-			return nil, nil
-		}
+// addSession registers a session for a new connection, as a spare one if the server is full (places.go). If it replaced an
+// unauthenticated or a spare session, it returns that one, and the caller closes it after releasing s.mu. s.mu is held.
+func (s *Server) addSession(conn net.Conn) (c, evicted, displaced *session) {
+	full, oldest := s.isFull() && conn.RemoteAddr() != setupAddr, s.unauthenticated.Front()
+	if oldest != nil && (full || !s.users.Open() && s.unauthenticated.Len() >= s.cfg.maxUnauthenticated()) {
 		evicted = oldest.Value.(*session)
-		s.unauthenticated.Remove(oldest)
-		evicted.unauthElement = nil
-		delete(s.sessions, evicted.id)
+		s.removeSession(evicted)
 	}
 	c = newSession(s, conn, s.newID())
 	s.sessions[c.id] = c
-	if !c.authenticated {
+	if full && evicted == nil {
+		displaced = s.addSpare(c)
+	} else if !c.authenticated {
 		c.unauthElement = s.unauthenticated.PushBack(c)
 	}
-	return c, evicted
+	return c, evicted, displaced
 }
 
 // markAuthenticated records that a session has authenticated, or has lost its authentication by RESET.
@@ -48,7 +44,7 @@ func (s *Server) markAuthenticated(c *session, yes bool) {
 	case yes && c.unauthElement != nil:
 		s.unauthenticated.Remove(c.unauthElement)
 		c.unauthElement = nil
-	case !yes && c.unauthElement == nil && s.sessions[c.id] == c:
+	case !yes && c.unauthElement == nil && s.sessions[c.id] == c && !c.place.spare:
 		c.unauthElement = s.unauthenticated.PushBack(c)
 	}
 }
@@ -56,6 +52,7 @@ func (s *Server) markAuthenticated(c *session, yes bool) {
 // removeSession removes an ended session from the lists. s.mu is held.
 func (s *Server) removeSession(c *session) {
 	delete(s.sessions, c.id)
+	s.dropSpare(c)
 	if c.unauthElement != nil {
 		s.unauthenticated.Remove(c.unauthElement)
 		c.unauthElement = nil

@@ -135,9 +135,10 @@ func TestPlacesForClientsWithThePassword(t *testing.T) {
 			c.want(`"OK"`, "AUTH", "x")
 			in = append(in, c)
 		}
-		if got := s.patient().reply(); got != "(error) ERR max number of clients reached" {
-			t.Errorf("one more than all: %s", got)
-		}
+		beyond := s.patient()
+		beyond.want(`"OK"`, "AUTH", "x")
+		beyond.want("(error) ERR max number of clients reached", "PING")
+		beyond.closed()
 		for _, c := range in {
 			c.want(`"PONG"`, "PING")
 		}

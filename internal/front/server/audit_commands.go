@@ -82,6 +82,7 @@ func shownInAudit(spec *eval.Spec, args [][]byte) (shown audit.Names) {
 			arg = []byte(acl.WithoutSecret(audit.Text(arg)))
 		case name == "config|set" && showsParameter(args, i):
 		case name == "quord.token" && (is(args[0], "add") && i > 1 || is(args[0], "revoke") && len(arg) <= maxTokenID):
+		case name == "quord.users" && is(args[0], "limit"):
 		case name == "quord.users" && i == 1:
 			addUserNames(&shown, arg)
 			continue

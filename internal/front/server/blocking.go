@@ -124,12 +124,18 @@ func (s *waitingSession) reply() {
 	case !errors.Is(err, blocking.ErrTimeout):
 		b.inline = c.appendError(b.inline, err)
 		k.muted = k.muted || c.gaveUp
-	case c.proto == 3:
-		b.inline = resp.AppendNull(b.inline)
 	default:
-		b.inline = resp.AppendNullArray(b.inline)
+		b.inline = c.appendTimeout(b.inline)
 	}
 	b.noteReply(k, s.slots, k.entry.spec.IsWrite())
+}
+
+// appendTimeout appends the reply to a command whose wait for data has timed out.
+func (c *session) appendTimeout(out []byte) []byte {
+	if c.proto == 3 {
+		return resp.AppendNull(out)
+	}
+	return resp.AppendNullArray(out)
 }
 
 // Allow implements blocking.Session.

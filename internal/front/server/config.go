@@ -50,7 +50,7 @@ type Config struct {
 	Pipelines *growth.Pipelines `json:"-"`
 	// Loops run the sessions; nil means goroutines.
 	Loops *loop.Set `json:"-"`
-	// MaxClients is the maximum number of connections; default 10,000. Further connections get an error and are closed.
+	// MaxClients is the maximum number of connections; default 10,000. A few further ones serve only operators.
 	MaxClients int
 	// MaxValue is the maximum length of a value in bytes, default 32 MiB. MaxKey is the maximum length of a key,
 	// default 64 KiB. A longer argument is refused, and the connection stays open. An argument over 512 MiB is a

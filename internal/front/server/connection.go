@@ -83,22 +83,23 @@ func (c *session) setAuthenticated(yes bool) {
 	c.setReadDeadline(until)
 }
 
-// login checks a password. After wrong passwords it waits first, even if this one is right; see auth.Throttle.
-func (c *session) login(user, password, command []byte) bool {
+// login checks a password. After wrong passwords it waits first, even if this one is right; see auth.Throttle. It returns the
+// text of an error, or "".
+func (c *session) login(user, password, command []byte) (problem string) {
 	attempt := c.srv.users.Attempt(c.from, string(user), string(password))
 	if d := c.srv.loginThrottle.Delay(attempt, time.Now()); d > 0 && !c.sleep(d) {
 		c.quit = true
-		return false
+		return errWrongPass
 	}
 	if !c.rights.login(user, password, command) {
 		c.srv.counted.authFailed.Add(1)
 		if n := c.srv.loginThrottle.Wrong(attempt, time.Now()); n > 0 {
 			c.srv.cfg.Log.Warn("wrong passwords from a client", "client", c.addr, "count", n)
 		}
-		return false
+		return errWrongPass
 	}
 	c.setAuthenticated(true)
-	return true
+	return c.placeAfterLogin()
 }
 
 func (c *session) auth(args [][]byte, out []byte) []byte {
@@ -114,8 +115,8 @@ func (c *session) auth(args [][]byte, out []byte) []byte {
 		return resp.AppendError(out, "ERR AUTH <password> called without any password configured for the default user. "+
 			"Are you sure your configuration is correct?")
 	}
-	if !c.login(user, password, args[0]) {
-		return resp.AppendError(out, errWrongPass)
+	if problem := c.login(user, password, args[0]); problem != "" {
+		return resp.AppendError(out, problem)
 	}
 	return resp.AppendOK(out)
 }
@@ -147,8 +148,10 @@ func (c *session) hello(args [][]byte, out []byte) []byte {
 			return resp.AppendError(out, fmt.Sprintf("ERR Syntax error in HELLO option '%.128s'", rest[0]))
 		}
 	}
-	if user != nil && !c.login(user, password, args[0]) {
-		return resp.AppendError(out, errWrongPass)
+	if user != nil {
+		if problem := c.login(user, password, args[0]); problem != "" {
+			return resp.AppendError(out, problem)
+		}
 	}
 	if !c.authenticated {
 		return resp.AppendError(out, "NOAUTH HELLO must be called with the client already authenticated, otherwise the "+

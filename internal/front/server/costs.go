@@ -87,15 +87,16 @@ func (c *session) findWork(b *batch, took time.Duration) (sum time.Duration) {
 	if len(b.worked) == 0 {
 		return 0
 	}
+	var whole int64
 	for i := range b.calls {
 		k, work := &b.calls[i], asked // a command that uses the host has waited for all before it, so it is the first
 		if k.kind == plannedCall {
 			b.plan.EachSent(k.planned, func(cmd *request.Command) { work += b.worked.Find(cmd, nil) })
 		}
 		k.work, asked = min(time.Duration(work), took), 0
-		sum = min(sum+k.work, took)
+		sum, whole = min(sum+k.work, took), whole+work
 	}
-	c.work.Add(int64(sum))
+	c.work.Add(min(whole, max(int64(sum), time.Now().UnixNano()-c.active.Load()))) // took lacks a command such as KEYS if another follows it
 	return sum
 }
 
@@ -116,11 +117,15 @@ func (c *session) countCost(k *call, bytes int) {
 
 // counts returns the totals of a session since its beginning.
 func (c *session) counts() report.Counts {
-	return report.Counts{Commands: c.commands.Load(), Bytes: c.in.Load() + c.out.Load(), Work: time.Duration(c.work.Load())}
+	return report.Counts{
+		Commands: c.commands.Load(), Bytes: c.in.Load() + c.out.Load(), Work: time.Duration(c.work.Load()),
+		Held: time.Duration(c.held.Load()), Refused: c.refusals.Load(),
+	}
 }
 
 // keepLoad lets the load of an ended session count for its group. Programs such as PHP connect for each request.
 func (c *session) keepLoad() {
+	c.countForUser()
 	c.mu.Lock()
 	counts := [2]report.Counts{c.periods[1].Since(c.periods[0]), c.counts().Since(c.periods[1])}
 	names := c.names()
@@ -156,5 +161,7 @@ func (s *Server) beginPeriod(now time.Time) {
 		c.mu.Lock()
 		c.periods = [2]report.Counts{c.periods[1], c.counts()}
 		c.mu.Unlock()
+		c.countForUser()
 	}
+	s.reports.Totals.BeginPeriod(func(user string) bool { return s.users.Find(user) != nil })
 }

@@ -54,6 +54,7 @@
 //
 // The session checks each command against the rights of its user before it plans the command (rights.go). It checks queued commands
 // again at EXEC, and a blocked command before each attempt. A script carries the rights to its tablet, which checks its calls.
+// A user may have limits on its connections (places.go) and on its work (turns.go).
 // A trail writes logins, refusals, administrative commands and writes to the audit log (audit.go).
 // Flushes and changes of settings and users also go to package report, with or without that log (noteChange).
 //

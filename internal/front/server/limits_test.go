@@ -114,14 +114,12 @@ func TestMaxClients(t *testing.T) {
 	a.want(`"PONG"`, "PING")
 	b.want(`"PONG"`, "PING")
 	c := s.dial()
-	if got := c.reply(); got != "(error) ERR max number of clients reached" {
-		t.Errorf("got %s", got)
-	}
+	c.want("(error) ERR max number of clients reached", "PING")
 	c.closed()
 	a.want(`"OK"`, "QUIT")
 	a.closed()
 	deadline := time.Now().Add(eventTimeout)
-	for s.Metrics().Connections == 2 && time.Now().Before(deadline) {
+	for s.Metrics().Connections >= 2 && time.Now().Before(deadline) {
 		time.Sleep(time.Millisecond)
 	}
 	s.dial().want(`"PONG"`, "PING")

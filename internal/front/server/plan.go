@@ -95,6 +95,15 @@ func (c *session) decide(b *batch, k *call, cmd resp.Command) {
 		b.inline = resp.AppendError(b.inline, c.rights.loginError())
 		return
 	}
+	if c.place.user == nil && c.lacksPlace(b, k) {
+		return
+	}
+	if c.rights.now().Limits.Work > 0 {
+		var mayRun bool
+		if k, mayRun = c.awaitTurn(b, k, cmd.Args); !mayRun {
+			return
+		}
+	}
 	if c.rights.rejects(b, k, cmd.Args) {
 		return
 	}
@@ -152,7 +161,7 @@ func (c *session) decide(b *batch, k *call, cmd resp.Command) {
 		if spec.Blocking != nil {
 			if timeout, waits := spec.Blocking.Timeout(cmd.Args); waits {
 				if !c.planWaiting(b, k, spec, cmd) {
-					c.block(b, spec, cmd.Args, timeout)
+					c.block(b, spec, cmd.Args, c.turn.shorten(timeout))
 				}
 				return
 			}

@@ -34,14 +34,14 @@ func (r *rights) begin(c *session) (authenticated bool) {
 		r.c, r.rescued = c, c.srv.cfg.Rescue && secure.IsLocal(c.conn.RemoteAddr())
 	}
 	if console, ok := c.conn.(*visitorConn); ok {
-		r.account.Store(console.visitor.account)
+		r.become(console.visitor.account)
 		return true
 	}
 	if r.rescued {
-		r.account.Store(users.Rescuer())
+		r.become(users.Rescuer())
 		return true
 	}
-	r.account.Store(c.srv.users.Find(acl.Default))
+	r.become(c.srv.users.Find(acl.Default))
 	return c.srv.users.Open() && !r.unnamed && !c.srv.cfg.Standalone.needsPassword(c.conn)
 }
 
@@ -57,7 +57,7 @@ func (r *rights) login(name, password, command []byte) bool {
 		r.note(users.NewRefusal("auth", r.context(), command, name), "")
 		return false
 	}
-	r.account.Store(a)
+	r.become(a)
 	c.trail.login(command)
 	c.quit = c.quit || a.Now().Deleted // AdoptUsers may have missed the session
 	r.checkFeeds()
@@ -74,7 +74,8 @@ func (r *rights) loginByCertificate(named secure.Named) {
 	r.unnamed = a == nil
 	r.c.setAuthenticated(a != nil)
 	if a != nil {
-		r.account.Store(a)
+		r.become(a)
+		r.c.takePlace() // its first command gets the error
 		r.c.trail.login([]byte("certificate"))
 		r.c.quit = r.c.quit || a.Now().Deleted // AdoptUsers may have missed the session
 	}

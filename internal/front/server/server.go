@@ -97,6 +97,8 @@ type Server struct {
 	standing        Standing                  // guarded by mu
 	listeners       map[net.Listener]struct{} // guarded by mu
 	sessions        map[int64]*session        // guarded by mu
+	spares          []*session                // guarded by mu: the sessions without a place; see places.go
+	placesOf        map[*users.Account]int    // guarded by mu: the connections of each user
 	lastCount       uint32                    // see newID
 	unauthenticated list.List                 // guarded by mu: unauthenticated sessions, oldest first
 	// evictionLogged is the time of the latest log message about replacing such sessions; guarded by mu.
@@ -115,7 +117,7 @@ func New(cfg Config, backend Backend) (*Server, error) {
 		cfg: cfg, backend: backend, started: cfg.Now(),
 		users:     users.New(users.Config{Password: cfg.Password, Replaced: cfg.Replaced, RedisRules: cfg.Standalone != nil, Store: backend, Log: cfg.Log}),
 		pipelines: pipelines, seats: input.NewSeats(pipelines.Pipelines()), input: budget.New(cfg.MaxInput), replies: budget.New(cfg.MaxReplies),
-		listeners: map[net.Listener]struct{}{}, sessions: map[int64]*session{},
+		listeners: map[net.Listener]struct{}{}, sessions: map[int64]*session{}, placesOf: map[*users.Account]int{},
 		monitors: monitors{sessions: map[*session]struct{}{}}, topics: newTopics(), syncTurn: make(chan struct{}, 1),
 	}
 	s.syncTurn <- struct{}{}
@@ -240,18 +242,14 @@ func (s *Server) admit(conn net.Conn, at addressKind) {
 		conn.Close()
 		return
 	}
-	c, evicted := s.addSession(conn)
-	if c == nil {
-		s.mu.Unlock()
-		s.turnAway(conn, "ERR max number of clients reached")
-		return
-	}
+	c, evicted, displaced := s.addSession(conn)
 	c.clusterAware, c.viaSentinel = at == clusterAddress, at == failoverAddress
 	s.running.Add(1)
 	s.mu.Unlock()
 	if evicted != nil {
 		evicted.evict()
 	}
+	displaced.displace()
 	c.task.Repeat(func() bool {
 		if !c.serve() {
 			return false
@@ -259,6 +257,7 @@ func (s *Server) admit(conn net.Conn, at addressKind) {
 		c.keepLoad()
 		s.mu.Lock()
 		s.removeSession(c)
+		c.leavePlace()
 		s.mu.Unlock()
 		s.running.Done()
 		return true

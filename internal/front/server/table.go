@@ -29,6 +29,7 @@ type entry struct {
 	asksTablets bool
 	timing      timing
 	usesKeys    bool // see awaitsRestore
+	held        bool // see awaitTurn
 	// waits: the handler may wait for as long as the client says.
 	waits bool
 	// publishes: the command publishes a message. forSubscribers: a client in RESP2 may use it while it has subscriptions.
@@ -127,6 +128,7 @@ func newTable() (map[*eval.Spec]*entry, *entry, error) {
 		e.listsKeys = e.name == "scan" || e.name == "keys"
 		e.waits = e.name == "wait" || e.name == "waitaof" || e.name == "quord.changes" || e.name == "sync"
 		e.publishes = e.name == "publish" || e.name == "spublish"
+		e.held = isHeld(e)
 		e.confirms = spec.Flags&eval.PubSub != 0 && strings.HasSuffix(e.name, "subscribe")
 		e.barrier = e.barrier || e.confirms
 		noElement := e.confirms || e.name == "monitor" // the reply is no element of an array

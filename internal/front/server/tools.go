@@ -91,7 +91,7 @@ const reportQuestion = "report"
 
 func newReports(s *Server) *report.Reports {
 	return report.New(report.Config{
-		Self: s.cfg.NodeID, Ring: s.backend.Ring, Slow: s.slowlog.list, Connections: s.connections,
+		Self: s.cfg.NodeID, Ring: s.backend.Ring, Slow: s.slowlog.list, Connections: s.connections, Users: s.Users,
 		Stopping: s.stopping, Now: s.cfg.Now, Log: s.cfg.Log,
 		Ask: func(question []byte, within time.Duration) map[string][]byte {
 			return s.backend.AskAll(resp.AppendCommand(nil, "quord.status", reportQuestion, string(question)), within)

@@ -1,6 +1,7 @@
 package users
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,11 +38,11 @@ func (d *Directory) change(ctx context.Context, compute func(*state) (acl.Change
 	return ctx.Err()
 }
 
-// storing returns the part of a change that stores a user, or deletes it if u is nil.
+// storing returns the part of a change that stores a user, who keeps its limits, or deletes it if u is nil.
 func (s *state) storing(name string, u *acl.User) acl.Stored {
 	c := acl.Stored{Name: []byte(name), Revision: s.stored.Of(name).Revision}
 	if u != nil {
-		c.Text = []byte(u.String())
+		c.Text, c.Limits = []byte(u.String()), s.stored.Of(name).Limits
 	}
 	return c
 }
@@ -81,6 +82,32 @@ func (d *Directory) Set(ctx context.Context, name string, rules []string) error 
 		}
 		return acl.Change{Users: []acl.Stored{s.storing(name, u)}}, d.checkFormat(u)
 	})
+}
+
+// limit changes the limits of a user by the words of QUORD.USERS LIMIT, and returns the new ones.
+func (d *Directory) limit(ctx context.Context, name string, words []string) (limits acl.Limits, err error) {
+	err = d.change(ctx, func(s *state) (acl.Change, error) {
+		if s.accounts[name] == nil {
+			return acl.Change{}, fmt.Errorf("there is no user %.256q: ACL SETUSER creates one", name)
+		}
+		u, err := s.user(name)
+		if err != nil {
+			return acl.Change{}, err
+		}
+		stored := s.storing(name, u)
+		limits, err = stored.Limits.With(words)
+		stored.Limits = limits
+		return acl.Change{Users: []acl.Stored{stored}}, cmp.Or(err, d.checkLimits(limits))
+	})
+	return limits, err
+}
+
+// checkLimits returns an error if the format of the cluster cannot store the limits.
+func (d *Directory) checkLimits(l acl.Limits) error {
+	if l == (acl.Limits{}) {
+		return nil
+	}
+	return d.cfg.Store.Format().Require(format.UserLimits, "a limit of a user")
 }
 
 // confined returns the user that a change stores for u.
@@ -147,10 +174,14 @@ func (d *Directory) load(ctx context.Context, text string, replace, dryRun bool)
 	compute := func(s *state) (c acl.Change, _ error) {
 		done = admin.LoadedUsers{Stored: []string{}, Deleted: []string{}}
 		for _, u := range file {
-			if err := d.checkFormat(u.User); err != nil {
+			stored := s.storing(u.Name, u.User)
+			if u.Limits != nil {
+				stored.Limits = *u.Limits
+			}
+			if err := cmp.Or(d.checkFormat(u.User), d.checkLimits(stored.Limits)); err != nil {
 				return c, fmt.Errorf("user %s: %w", u.Name, err)
 			}
-			c.Users, done.Stored = append(c.Users, s.storing(u.Name, u.User)), append(done.Stored, u.Name)
+			c.Users, done.Stored = append(c.Users, stored), append(done.Stored, u.Name)
 		}
 		for _, other := range s.stored.List {
 			if name := string(other.Name); replace && name != acl.Default && !slices.Contains(done.Stored, name) {
@@ -168,7 +199,7 @@ func (d *Directory) load(ctx context.Context, text string, replace, dryRun bool)
 	return done, err
 }
 
-// dump returns the users as a file for load. It lacks the node's own password, and the default user if that was never changed.
+// dump returns the users with their limits as a file for load. It lacks the node's own password, and the default user if that was never changed.
 func (d *Directory) dump() string {
 	var file strings.Builder
 	s := d.state.Load()
@@ -177,6 +208,9 @@ func (d *Directory) dump() string {
 	}
 	for _, u := range s.stored.List {
 		fmt.Fprintf(&file, "user %s %s\n", u.Name, u.Text)
+		if u.Limits != (acl.Limits{}) {
+			file.WriteString(u.Limits.Line(string(u.Name)))
+		}
 	}
 	return file.String()
 }

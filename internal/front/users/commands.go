@@ -165,10 +165,16 @@ func (c call) refuseLoad([]byte) ([]byte, error) {
 	return nil, errors.New("the cluster stores its users, and the nodes have no ACL file: `quord users load FILE` loads one")
 }
 
-// quordUsers implements QUORD.USERS DUMP, and QUORD.USERS LOAD text [REPLACE] [DRYRUN].
+// quordUsers implements QUORD.USERS DUMP, QUORD.USERS LIMIT name [MAXCLIENTS count] [MAXWORK share], and
+// QUORD.USERS LOAD text [REPLACE] [DRYRUN].
 func (c call) quordUsers(out []byte) ([]byte, error) {
 	if is(c.args[1], "dump") && len(c.args) == 2 {
 		return resp.AppendBulk(out, c.dump()), nil
+	}
+	if is(c.args[1], "limit") && len(c.args) > 2 {
+		limits, err := c.limit(c.ctx, string(c.args[2]), texts(c.args[3:]))
+		out = resp.AppendInt(resp.AppendBulk(resp.AppendMap(out, 2), "max_clients"), int64(limits.Clients))
+		return resp.AppendInt(resp.AppendBulk(out, "max_work_us_per_second"), int64(limits.Work)), err
 	}
 	if !is(c.args[1], "load") || len(c.args) < 3 {
 		return nil, errSyntax

@@ -3,6 +3,7 @@ package users
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/acl"
@@ -15,8 +16,9 @@ import (
 // adopt makes a stored user the present version of its account.
 func (d *Directory) adopt(a *Account, s acl.Stored, confines bool) {
 	written := d.parse(s)
+	a.Limiter.SetShare((time.Duration(s.Limits.Work) * time.Microsecond).Seconds())
 	if !confines {
-		a.set(written, s.Revision)
+		a.setConfined(written, written, s)
 		return
 	}
 	u, err := command.Confine(written)
@@ -24,7 +26,7 @@ func (d *Directory) adopt(a *Account, s acl.Stored, confines bool) {
 		d.cfg.Log.Error("the rules of a user are too long to be confined, so its clients are refused: shorten them", "user", a.Name, "error", err)
 		u = command.RuleTable().NewUser()
 	}
-	a.setConfined(written, u, s.Revision)
+	a.setConfined(written, u, s)
 }
 
 // Warnings names the users who will lose a command when the format is raised, each with the command that prevents it.

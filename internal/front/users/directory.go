@@ -4,13 +4,16 @@ import (
 	"context"
 	"crypto/sha256"
 	"log/slog"
+	"maps"
 	"net/netip"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/front/auth"
+	"github.com/quorddb/quord/internal/front/quota"
 	"github.com/quorddb/quord/internal/redis/acl"
 	"github.com/quorddb/quord/internal/redis/command"
 )
@@ -61,6 +64,8 @@ type state struct {
 // Account is a user through all its changes.
 type Account struct {
 	Name string
+	// Limiter enforces Version.Limits.Work.
+	Limiter quota.Limiter
 
 	created uint64 // acl.Stored.Created
 	version atomic.Pointer[Version]
@@ -75,6 +80,7 @@ type Version struct {
 	Deleted bool
 	// Written is the user as its rules say. It differs from User only under format.ConfinedUsers.
 	Written *acl.User
+	Limits  acl.Limits
 
 	revision  uint64
 	passwords *auth.Passwords
@@ -84,12 +90,12 @@ type Version struct {
 // Now returns the present version of the user.
 func (a *Account) Now() *Version { return a.version.Load() }
 
-// set makes a user the present version. Unchanged passwords stay remembered.
-func (a *Account) set(u *acl.User, revision uint64) { a.setConfined(u, u, revision) }
+// set makes a user that the registry lacks the present version.
+func (a *Account) set(u *acl.User) { a.setConfined(u, u, acl.Stored{}) }
 
-// setConfined is like set for a user u that has fewer rights than the written one.
-func (a *Account) setConfined(written, u *acl.User, revision uint64) {
-	v := &Version{User: u, Written: written, Caller: command.Caller(a.Name, &u.Rights), revision: revision, passwords: auth.NewPasswords(u.Passwords)}
+// setConfined makes a stored user the present version. u may have fewer rights than the written one. Unchanged passwords stay remembered.
+func (a *Account) setConfined(written, u *acl.User, s acl.Stored) {
+	v := &Version{User: u, Written: written, Caller: command.Caller(a.Name, &u.Rights), Limits: s.Limits, revision: s.Revision, passwords: auth.NewPasswords(u.Passwords)}
 	if before := a.Now(); before != nil && slices.Equal(before.Passwords, u.Passwords) {
 		v.passwords = before.passwords
 	}
@@ -111,7 +117,7 @@ func initialDefault(requirePass string) *acl.User {
 // Rescuer returns an account with all rights that no change affects.
 func Rescuer() *Account {
 	a := &Account{Name: acl.Default}
-	a.set(initialDefault(""), 0)
+	a.set(initialDefault(""))
 	return a
 }
 
@@ -134,7 +140,7 @@ func (d *Directory) SetRequirePass(hash string) {
 		return
 	}
 	s.requirePass = hash
-	s.accounts[acl.Default].set(initialDefault(hash), 0)
+	s.accounts[acl.Default].set(initialDefault(hash))
 	d.state.Store(&s)
 }
 
@@ -184,6 +190,11 @@ func (d *Directory) parse(s acl.Stored) *acl.User {
 
 // Find returns the account with a name, or nil.
 func (d *Directory) Find(name string) *Account { return d.state.Load().accounts[name] }
+
+// All returns the accounts, ordered by name.
+func (d *Directory) All() []*Account {
+	return slices.SortedFunc(maps.Values(d.state.Load().accounts), func(a, b *Account) int { return strings.Compare(a.Name, b.Name) })
+}
 
 // FirstEnabled returns the first enabled account among some names, or nil.
 func (d *Directory) FirstEnabled(names []string) *Account {

@@ -19,6 +19,11 @@
 // A node that learns of a change disconnects deleted users, and clients that have lost the right to their channel, MONITOR or
 // CLIENT TRACKING BCAST. Neither the rule off nor the removal of a password closes a connection.
 //
+// # Limits
+//
+// The limits of a user are stored beside its rules, which stay those of Redis. They end with the user. A change of the rules keeps them,
+// and so does a file without a line for them. The server enforces them.
+//
 // # Invariants
 //
 //   - A change states the revisions of the users that it has read, and is computed again if one is outdated.

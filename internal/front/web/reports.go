@@ -50,6 +50,10 @@ func (c *Console) clients(q *query) (any, error) {
 			displayAll(&n.Addr, &n.User, &n.Name, &n.Library)
 		}
 	}
+	all.Users = all.Users[:min(len(all.Users), reportRows)]
+	for i := range all.Users {
+		displayAll(&all.Users[i].Name)
+	}
 	return all, err
 }
 

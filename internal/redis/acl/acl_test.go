@@ -212,11 +212,12 @@ func FuzzRules(f *testing.F) {
 
 func FuzzParseFile(f *testing.F) {
 	f.Add("# users\nuser a on >p ~k +get (~x +set)\n")
+	f.Add("user a on\nlimit a maxclients 10 maxwork 0.25%\n")
 	f.Fuzz(func(t *testing.T, text string) {
 		users, _ := testTable.ParseFile(text, quickHash)
 		for _, u := range users {
-			if again, err := testTable.ParseFile(u.Line(), nil); err != nil || len(again) != 1 || again[0].Line() != u.Line() {
-				t.Fatalf("%q became %v, %v", u.Line(), again, err)
+			if again, err := testTable.ParseFile(u.Lines(), nil); err != nil || len(again) != 1 || again[0].Lines() != u.Lines() {
+				t.Fatalf("%q became %v, %v", u.Lines(), again, err)
 			}
 		}
 	})

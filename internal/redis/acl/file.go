@@ -16,13 +16,23 @@ const MaxFile = 4 * MaxAll
 type Named struct {
 	Name string
 	*User
+	// Limits is nil unless a file has a line with them.
+	Limits *Limits
 }
 
 // Line returns the user's line in ACL LIST and in a file, without a line break.
 func (n Named) Line() string { return "user " + n.Name + " " + n.User.String() }
 
+// Lines returns the user's lines in a file, with their line breaks.
+func (n Named) Lines() string {
+	if n.Limits == nil {
+		return n.Line() + "\n"
+	}
+	return n.Line() + "\n" + n.Limits.Line(n.Name)
+}
+
 // ParseFile returns the users of a file such as the users.acl of Redis, in its order. Each line is "user NAME RULE ...", a comment
-// after #, or empty. An error names the line.
+// after #, or empty. Limits.Line may follow the line of its user. An error names the line.
 func (t *Table) ParseFile(text string, hash Hasher) (users []Named, err error) {
 	if len(text) > MaxFile {
 		return nil, fmt.Errorf("the file has more than %d bytes", MaxFile)
@@ -38,6 +48,12 @@ func (t *Table) ParseFile(text string, hash Hasher) (users []Named, err error) {
 		if line == "" || line[0] == '#' {
 			continue
 		}
+		if words, hasLimits := strings.CutPrefix(line, LimitWord+" "); hasLimits {
+			if err := addLimits(users, words); err != nil {
+				return nil, fmt.Errorf("line %d: %w", number, err)
+			}
+			continue
+		}
 		u, err := t.parseLine(line, users, hash)
 		if err != nil {
 			return nil, fmt.Errorf("line %d: %w", number, err)
@@ -45,6 +61,17 @@ func (t *Table) ParseFile(text string, hash Hasher) (users []Named, err error) {
 		users = append(users, u)
 	}
 	return users, nil
+}
+
+// addLimits gives the last user the limits in the rest of a line.
+func addLimits(users []Named, line string) error {
+	name, words, _ := strings.Cut(line, " ")
+	if len(users) == 0 || users[len(users)-1].Name != name {
+		return errors.New("want the limits of a user right after its rules")
+	}
+	limits, err := Limits{}.With(strings.Fields(words))
+	users[len(users)-1].Limits = &limits
+	return err
 }
 
 func (t *Table) parseLine(line string, earlier []Named, hash Hasher) (Named, error) {
@@ -69,7 +96,7 @@ func (t *Table) parseLine(line string, earlier []Named, hash Hasher) (Named, err
 	var invalid *RuleError
 	switch {
 	case !errors.As(err, &invalid):
-		return Named{name, u}, err
+		return Named{Name: name, User: u}, err
 	case strings.ContainsAny(invalid.Rule[:1], "+-~%&(><#!"):
 		return Named{}, fmt.Errorf("the rule %q: %w", invalid.Rule, invalid.Cause)
 	}

@@ -34,6 +34,13 @@ type Stored struct {
 	Revision uint64 `json:"revision,omitempty"`
 	// Created is the revision that added the user. So a node notices a deletion even if the name is used again at once.
 	Created uint64 `json:"created,omitempty"`
+	// Limits need format.UserLimits.
+	Limits Limits `json:"limits,omitzero"`
+}
+
+// Equal reports whether two versions of a user have the same rules and limits.
+func (s Stored) Equal(other Stored) bool {
+	return bytes.Equal(s.Text, other.Text) && s.Limits == other.Limits
 }
 
 // IsOpen reports whether the user is enabled, needs no password and has all rights. Text begins with User.Flags.
@@ -83,16 +90,16 @@ func (u Users) Changed(c Change, revision uint64) (Users, error) {
 		switch {
 		case wanted.Revision != present.Revision:
 			return u, ErrOutdated
-		case bytes.Equal(wanted.Text, present.Text):
+		case wanted.Equal(present):
 			continue
 		case len(wanted.Text) == 0 && string(wanted.Name) == Default:
 			return u, ErrDeleteDefault
 		case len(wanted.Text) == 0:
 			next.List = slices.Delete(next.List, i, i+1)
 		case found:
-			next.List[i].Text, next.List[i].Revision = wanted.Text, revision
+			next.List[i].Text, next.List[i].Limits, next.List[i].Revision = wanted.Text, wanted.Limits, revision
 		default:
-			next.List = slices.Insert(next.List, i, Stored{Name: wanted.Name, Text: wanted.Text, Revision: revision, Created: revision})
+			next.List = slices.Insert(next.List, i, Stored{Name: wanted.Name, Text: wanted.Text, Revision: revision, Created: revision, Limits: wanted.Limits})
 		}
 		next.Revision = revision
 	}
@@ -115,6 +122,8 @@ func (u Users) Check() error {
 		switch {
 		case len(s.Text) > MaxUser:
 			return errTooLong
+		case !s.Limits.valid():
+			return fmt.Errorf("the user %q has invalid limits", s.Name)
 		case i > 0 && bytes.Compare(u.List[i-1].Name, s.Name) >= 0, len(s.Text) == 0, s.Created == 0, s.Revision < s.Created, u.Revision < s.Revision:
 			return fmt.Errorf("the user %q is out of order, or has no rules or a wrong revision", s.Name)
 		}

@@ -23,10 +23,14 @@ const (
 )
 
 var userCommands = []eval.Spec{{
-	Name: "quord.users", Summary: "Returns the users as a file, or stores the users of a file.", Since: "0.1.0", Complexity: perUser,
+	Name: "quord.users", Summary: "Returns the users as a file, stores the users of a file, or limits a user.", Since: "0.1.0", Complexity: perUser,
 	Format: format.Users.Since, Arity: -2, Flags: operator | eval.NoMulti, Where: eval.Cluster,
 	Arguments: []eval.Argument{
-		{Name: "operation", Type: "oneof", Arguments: []eval.Argument{eval.Word("DUMP"), eval.After("LOAD", eval.Argument{Name: "text", Type: "string"})}},
+		{Name: "operation", Type: "oneof", Arguments: []eval.Argument{
+			eval.Word("DUMP"), eval.After("LOAD", eval.Argument{Name: "text", Type: "string"}), eval.After("LIMIT", userArg),
+		}},
+		eval.Optional(eval.After("MAXCLIENTS", eval.Argument{Name: "count", Type: "integer"})),
+		eval.Optional(eval.After("MAXWORK", eval.Argument{Name: "share", Type: "string"})),
 		eval.Optional(eval.Word("REPLACE")), dryRunArg,
 	},
 }}

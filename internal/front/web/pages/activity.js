@@ -56,8 +56,21 @@ function showSlowlog({ commands: all, culprits, total, missing_nodes: missing })
       commands.map((c) => [clock(c.time_ms), duration(c.took_us / 1000), work(c.work_us), badge(c.node), client(c.user, c.name, c.addr), command(c)])));
 }
 
+/** @param {number} us of work in a second */
+const share = (us) => `${Number((us / 10000).toFixed(2))} %`;
+
+/** @param {UserLoad[]} users */
+function showUsers(users) {
+  fill(byId("users"), users.length === 0 ? note("No user is active.") :
+    table(["User", "#Connections", "#Commands", "#Bytes", "#Work of a core", "#Held back", "#Refused so far", "#Most connections", "#Most work"], users.map((u) => [
+      html("div", { class: "wraps" }, u.name), count(u.connections), count(u.commands_per_second), bytes(u.bytes_per_second), share(u.work_us_per_second),
+      work(u.held_us_per_second), html("span", { class: u.refused > 0 ? "bad" : "quiet" }, count(u.refused)),
+      u.limits.max_clients > 0 ? count(u.limits.max_clients) : "–", u.limits.max_work_us_per_second > 0 ? share(u.limits.max_work_us_per_second) : "–"])));
+}
+
 /** @param {Clients} clients */
-function showClients({ total, groups, costliest, connections, missing_nodes: missing }) {
+function showClients({ total, users, groups, costliest, connections, missing_nodes: missing }) {
+  showUsers(users);
   fill(byId("costliest"), costliest.length === 0 ? note("No client is active.") :
     table(["Client", "Library", "#Open connections", "#Commands", "#Bytes", "#Work"], costliest.map(({ user, name, host, library, connections: n, load }) =>
       [client(user, name, host), html("div", { class: "wraps" }, library || "–"), count(n),
@@ -82,7 +95,7 @@ const failIn = (...ids) => (error) => ids.forEach((id) => fill(byId(id), problem
 
 const commands = poll("figures", 4000, showCommands, failIn("commands"));
 const slowlog = poll("slowlog", onRequest, showSlowlog, failIn("slowlog"), () => ({ order }));
-const clients = poll("clients", 5000, showClients, (error) => failIn("costliest", ...(listsWanted ? ["clients", "connections"] : []))(error));
+const clients = poll("clients", 5000, showClients, (error) => failIn("users", "costliest", ...(listsWanted ? ["clients", "connections"] : []))(error));
 
 function refreshClients() {
   listsWanted = true;

@@ -72,7 +72,11 @@ interface Connection {
   node: string; addr: string; user: string; name: string; database: number; age_s: number; idle_s: number; blocked: boolean;
   last_command: string; commands: number; bytes_in: number; bytes_out: number;
 }
-interface Clients { total: number; groups: ClientGroup[]; costliest: ClientGroup[]; connections: Connection[]; missing_nodes: MissingNode[] }
+interface UserLoad {
+  name: string; limits: { max_clients: number; max_work_us_per_second: number }; connections: number; commands_per_second: number;
+  bytes_per_second: number; work_us_per_second: number; held_us_per_second: number; refused: number;
+}
+interface Clients { total: number; users: UserLoad[]; groups: ClientGroup[]; costliest: ClientGroup[]; connections: Connection[]; missing_nodes: MissingNode[] }
 interface PrefixUsage { database: number; prefix: string; is_key: boolean; keys: number; bytes: number; measured: number; children: PrefixUsage[] }
 interface Usage { databases: PrefixUsage[]; share: number; missing_tablets: { tablet: number; why: string }[]; missing_nodes: MissingNode[] }
 
