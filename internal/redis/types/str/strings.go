@@ -2,7 +2,6 @@ package str
 
 import (
 	"bytes"
-	"strconv"
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/eval"
@@ -97,24 +96,6 @@ func shared(v eval.View, key []byte, r record.Record) []byte {
 		return nil
 	}
 	return s.Share(key, r, func() []byte { return joinPieces(v, key, r) })
-}
-
-func evalMGet(v eval.View, args [][]byte, out []byte) []byte {
-	start, memory := len(out), v.Memory()
-	out = resp.AppendArray(out, len(args)-1)
-	for _, key := range args[1:] {
-		r, found := v.Get(key)
-		if !found || r.Kind != record.String {
-			out = resp.AppendNull(out)
-			continue
-		}
-		if len(out)-start+longstring.Len(&r) > memory.Reply {
-			return resp.AppendError(out[:start], memory.Named("ERR the values take more than "+strconv.Itoa(memory.Reply)+" bytes in one tablet")+
-				"; ask for fewer keys at a time")
-		}
-		out = appendString(v, key, &r, out)
-	}
-	return out
 }
 
 func evalMSet(v eval.View, args [][]byte, out []byte) []byte {
