@@ -65,17 +65,18 @@ func evalKeys(v eval.View, args [][]byte, out []byte) []byte {
 	if len(args[1]) > eval.MaxPattern {
 		return resp.AppendError(out, eval.PatternTooLong(args[1]))
 	}
-	return scanKeys(v, args[1], out, func([]byte) {})
+	return scanKeys(v, args[1], out, func(uint16, []byte, bool) {})
 }
 
-// scanKeys appends the reply to KEYS with a valid pattern. It calls live for each live key, whether that matches or not.
-func scanKeys(v eval.View, pattern, out []byte, live func(key []byte)) []byte {
+// scanKeys appends the reply to KEYS with a valid pattern. It calls found for each key that is not known to have expired, whether that
+// matches or not. unread tells that its record was not read.
+func scanKeys(v eval.View, pattern, out []byte, found func(slot uint16, key []byte, unread bool)) []byte {
 	o, reply, now := eval.ScanOptions{Match: pattern}, newKeysReply(v), v.Now()
-	v.Scan(0, 0, func(_ uint16, _ uint64, key []byte, r record.Record) bool {
-		if !r.Expired(now) {
-			live(key)
+	eachKey(v, &o, 0, 0, func(slot uint16, _ uint64, key []byte, r *eval.LazyRecord) bool {
+		accepted, work := accept(v, &o, key, r, now)
+		if r.Record == nil || !r.Record.Expired(now) {
+			found(slot, key, r.Record == nil)
 		}
-		accepted, work := accept(v, &o, key, &r, now)
 		reply.add(key, accepted, work)
 		return !reply.stopped
 	})

@@ -3,9 +3,11 @@ package command
 import (
 	"bytes"
 	"cmp"
+	"encoding/binary"
 
 	"github.com/quorddb/quord/internal/base/codec"
 	"github.com/quorddb/quord/internal/redis/eval"
+	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -13,13 +15,15 @@ import (
 // them, whatever its pattern. Dramatiq calls it once for each dead worker.
 //
 // A scan keeps the names with a prefix that later patterns probably have too. The listing also notes which of these keys the script writes
-// afterwards, and looks them up again. No key expires during a script.
+// afterwards, and looks them up again. No key expires during a script. Whether a key with a long record has expired before, is checked
+// only when it matches a pattern.
 type keyListing struct {
-	// scanned is set after the first scan. complete is set while names and written together have all live keys with the prefix.
+	// scanned is set after the first scan. complete is set while names, unread and written together have all live keys with the prefix.
 	scanned, complete bool
 	database          uint8
 	prefix            []byte
 	names             []byte // each after its length
+	unread            []byte // likewise for the keys whose records were not read, each followed by its slot
 	written           [][]byte
 	isWritten         map[string]bool
 	room              int // bytes left
@@ -30,6 +34,8 @@ const (
 	listingShare, writtenBytes = 16, 96
 	// listedWork is the work of comparing a name of a listing with a short prefix.
 	listedWork = 16
+	// seekWork is the work of beginning a scan.
+	seekWork = 8 * eval.RecordWork
 )
 
 // fixedPrefix returns bytes with which all keys begin that match a pattern.
@@ -63,12 +69,16 @@ func (l *keyListing) scan(v eval.View, pattern, out []byte) []byte {
 		}
 	}
 	*l = keyListing{
-		scanned: true, complete: true, database: v.Selected(), prefix: fixed[:n], names: l.names[:0],
+		scanned: true, complete: true, database: v.Selected(), prefix: fixed[:n], names: l.names[:0], unread: l.unread[:0],
 		room: cmp.Or(v.Memory().Limit, eval.DefaultMemory) / listingShare,
 	}
 	start := len(out)
-	out = scanKeys(v, pattern, out, func(key []byte) {
-		if bytes.HasPrefix(key, l.prefix) && l.takes(len(key)+2) {
+	out = scanKeys(v, pattern, out, func(slot uint16, key []byte, unread bool) {
+		switch {
+		case !bytes.HasPrefix(key, l.prefix):
+		case unread && l.takes(len(key)+4):
+			l.unread = binary.AppendUvarint(codec.AppendBlob(l.unread, key), uint64(slot))
+		case !unread && l.takes(len(key)+2):
 			l.names = codec.AppendBlob(l.names, key)
 		}
 	})
@@ -98,10 +108,32 @@ func (l *keyListing) recall(v eval.View, pattern, out []byte) []byte {
 	for r := codec.NewReader(l.names); len(r.Rest()) > 0 && !reply.stopped; {
 		check(r.Blob(), func(key []byte) bool { return !l.isWritten[string(key)] })
 	}
+	for r := codec.NewReader(l.unread); len(r.Rest()) > 0 && !reply.stopped; {
+		key, slot := r.Blob(), uint16(r.Uvarint())
+		check(key, func(key []byte) bool { return !l.isWritten[string(key)] && isLiveIn(v, slot, key) })
+	}
 	for i := 0; i < len(l.written) && !reply.stopped; i++ {
 		check(l.written[i], func(key []byte) bool { _, found := eval.Peek(v, key); return found })
 	}
 	return reply.append(out)
+}
+
+// isLiveIn reports whether a scan would find a key in a slot. Unlike Get, it does not count as an access of the key.
+func isLiveIn(v eval.View, slot uint16, key []byte) (live bool) {
+	v.Spend(seekWork)
+	hash, now := record.HashOf(key), v.Now()
+	eachKey(v, &eval.ScanOptions{}, slot, hash, func(s uint16, h uint64, other []byte, r *eval.LazyRecord) bool {
+		if s != slot || h != hash {
+			return false
+		}
+		if !bytes.Equal(other, key) {
+			return true
+		}
+		live = !r.Get().Expired(now)
+		v.Spend(r.Bytes / 4)
+		return false
+	})
+	return live
 }
 
 // note must be called for each other command of the script.

@@ -5,7 +5,6 @@ import (
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/eval"
-	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -27,33 +26,47 @@ func evalRandom(v eval.View, args [][]byte, out []byte) []byte {
 	if !ok || !ok2 || skip >= RandomSpread {
 		return resp.AppendError(out, eval.ErrNotInteger)
 	}
-	var live [][]byte
+	key, found := randomKey(v, cursor, int(skip))
+	if !found {
+		return resp.AppendNull(out)
+	}
+	return resp.AppendBulk(out, key)
+}
+
+// randomKey returns the key for RandomKey. It reads no long record of the keys that it skips, so these may have expired.
+func randomKey(v eval.View, cursor uint64, skip int) (key []byte, found bool) {
+	var keys [][]byte
+	var names eval.Copies
 	seen, work, now := 0, 0, v.Now()
-	persists := v.Format().Has(format.WholeResults)
+	persists, allLive := v.Format().Has(format.WholeResults), true
 	look := func(from, to uint64) {
 		slot, hash := ParseCursor(from)
-		eachKey(v, false, slot, hash, func(s uint16, h uint64, key []byte, r *record.Record) bool {
+		eachKey(v, &eval.ScanOptions{}, slot, hash, func(s uint16, h uint64, key []byte, r *eval.LazyRecord) bool {
 			enough := seen >= eval.ScanBound || work >= eval.ScanWork
-			if Cursor(s, h) >= to && to != 0 || enough && (len(live) > 0 || !persists) {
+			if Cursor(s, h) >= to && to != 0 || enough && (len(keys) > 0 || !persists) {
 				return false
 			}
 			if enough {
 				v.Spend(0) // a read goes on in a slower class
 			}
-			seen++
-			work += len(r.Value) / 4
-			if !r.Expired(now) {
-				live = append(live, append([]byte(nil), key...))
+			unread := r.Record == nil && len(keys) < skip
+			if unread || !r.Get().Expired(now) {
+				keys, allLive = append(keys, names.Add(key)), allLive && !unread
 			}
-			return len(live) <= int(skip)
+			seen++
+			work += r.Bytes / 4
+			return len(keys) <= skip
 		})
 	}
 	look(cursor, 0)
-	if len(live) <= int(skip) && cursor > 0 {
+	if len(keys) <= skip && cursor > 0 {
 		look(0, cursor)
 	}
-	if len(live) == 0 {
-		return resp.AppendNull(out)
+	switch {
+	case len(keys) == 0:
+		return nil, false
+	case len(keys) <= skip && !allLive: // each repetition skips less than half as many keys
+		return randomKey(v, cursor, skip%len(keys))
 	}
-	return resp.AppendBulk(out, live[int(skip)%len(live)])
+	return keys[skip%len(keys)], true
 }

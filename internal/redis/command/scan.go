@@ -33,37 +33,24 @@ func ParseCursor(c uint64) (s uint16, hash uint64) {
 	return uint16(c >> eval.HashBits), c << (64 - eval.HashBits)
 }
 
-// KeyScanner is a View that lists keys without reading all their records. The View of a log entry must not be one: the records count as
-// its work.
-type KeyScanner interface {
-	// ScanKeys is like Scan, but the record of a key without an expiry may be the zero value. A record is valid during the call.
-	ScanKeys(slot uint16, hash uint64, fn func(slot uint16, hash uint64, key []byte, r *record.Record) bool)
-}
-
-// eachKey is like View.Scan for a caller that needs only the expiry of each record, and perhaps its kind.
-func eachKey(v eval.View, needsKind bool, slot uint16, hash uint64, fn func(slot uint16, hash uint64, key []byte, r *record.Record) bool) {
-	if s, ok := v.(KeyScanner); ok && !needsKind {
-		s.ScanKeys(slot, hash, fn)
+// eachKey is like eval.KeyScanner.ScanKeys for the keys that a scan with some options has to check. Without format.MatchedScans, and for
+// the option TYPE, it reads all records.
+func eachKey(v eval.View, o *eval.ScanOptions, slot uint16, hash uint64, fn func(slot uint16, hash uint64, key []byte, r *eval.LazyRecord) bool) {
+	if s, ok := v.(eval.KeyScanner); ok && o.Type == nil && v.Format().Has(format.MatchedScans) {
+		s.ScanKeys(fixedPrefix(o.Match), slot, hash, fn)
 		return
 	}
-	var current record.Record
-	v.Scan(slot, hash, func(slot uint16, hash uint64, key []byte, r record.Record) bool {
-		current = r
-		return fn(slot, hash, key, &current)
-	})
+	eval.ScanRecords(v, slot, hash, fn)
 }
 
-// accept reports whether the scan returns the key, and the work of checking it.
-func accept(v eval.View, o *eval.ScanOptions, key []byte, r *record.Record, now int64) (accepted bool, work int) {
-	work = len(r.Value) / 4 // the store has read the value and verified its checksum
-	if r.Expired(now) || o.Type != nil && !namesType(v, o.Type, r.Kind) {
-		return false, work
+// accept reports whether the scan returns the key, and the work of checking it. It reads a long record only if the key matches.
+func accept(v eval.View, o *eval.ScanOptions, key []byte, r *eval.LazyRecord, now int64) (accepted bool, work int) {
+	accepted = r.Record == nil || !r.Record.Expired(now) && (o.Type == nil || namesType(v, o.Type, r.Record.Kind))
+	if accepted && o.Match != nil {
+		accepted, work = eval.MatchWithWork(o.Match, key, false)
 	}
-	if o.Match == nil {
-		return true, work
-	}
-	accepted, compared := eval.MatchWithWork(o.Match, key, false)
-	return accepted, work + compared
+	accepted = accepted && !r.Get().Expired(now)
+	return accepted, work + r.Bytes/4 // the store has read these bytes and verified their checksum
 }
 
 // namesType reports whether a word is the name of a type, in any case. The names of the types of modules have capitals.
@@ -105,7 +92,7 @@ func scan(v eval.View, args [][]byte, inRounds bool, out []byte) []byte {
 	work := 0
 	var last, next uint64
 	firstSlot, firstHash := ParseCursor(o.Cursor)
-	eachKey(v, o.Type != nil, firstSlot, firstHash, func(s uint16, hash uint64, key []byte, r *record.Record) bool {
+	eachKey(v, &o, firstSlot, firstHash, func(s uint16, hash uint64, key []byte, r *eval.LazyRecord) bool {
 		here := Cursor(s, hash)
 		if seen > 0 && here>>omitted != last>>omitted && (seen >= limit || len(out)-start >= eval.ScanBytes || work >= eval.ScanWork) {
 			next = here

@@ -84,8 +84,8 @@ func (k *Keys) advance(from []byte, n, size int, visit func(stored []byte)) (nex
 
 // scan leaves out the values if the store can, because each may cost a read of the disk.
 func (k *Keys) scan(lower, upper []byte, fn func(stored, value []byte) bool) error {
-	if l, ok := k.Store.(kv.KeyLister); ok {
-		return l.ListKeys(lower, upper, func(stored []byte) bool { return fn(stored, nil) })
+	if s, ok := k.Store.(kv.KeyScanner); ok {
+		return s.ScanKeys(lower, upper, func(stored []byte, _ *kv.LazyValue) bool { return fn(stored, nil) })
 	}
 	return k.Store.Scan(lower, upper, fn)
 }

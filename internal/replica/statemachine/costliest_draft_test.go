@@ -135,9 +135,9 @@ func (s *boundedSource) Scan(k txn.Key, r txn.Range, descend bool, fn func(name 
 	}
 }
 
-func (s *boundedSource) List(database uint8, r txn.Range, fn func(name string, value []byte) bool) {
+func (s *boundedSource) List(database uint8, _ []byte, r txn.Range, fn func(name string, value []byte) bool) {
 	s.view.Select(database)
-	s.visit(s.view.list, txn.Key{}, r, fn)
+	s.visit(func(lower, upper []byte, fn func(key, value []byte) bool) { s.view.list(nil, lower, upper, fn) }, txn.Key{}, r, fn)
 }
 
 func (s *boundedSource) visit(scan func(lower, upper []byte, fn func(key, value []byte) bool), k txn.Key, r txn.Range, fn func(string, []byte) bool) {

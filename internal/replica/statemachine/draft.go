@@ -64,8 +64,9 @@ type Source interface {
 	// Element and Scan read the elements of a key's collection.
 	Element(k txn.Key, name string) (value []byte, ok bool)
 	Scan(k txn.Key, r txn.Range, descend bool, fn func(name string, value []byte) bool)
-	// List reads the keys of a database in ascending order, as the elements of a txn.Listing. Size counts them.
-	List(database uint8, r txn.Range, fn func(name string, value []byte) bool)
+	// List reads the keys of a database in ascending order, as the elements of a txn.Listing with some prefix. The given one is a
+	// hint. Size counts the keys.
+	List(database uint8, prefix []byte, r txn.Range, fn func(name string, value []byte) bool)
 	Size(database uint8) txn.Size
 	// UseAll notes that the current command changes all tablets.
 	UseAll()
@@ -520,23 +521,27 @@ func (v *draftView) peek() (end func()) {
 	return func() { v.draft.store.peeking, v.latest.valid = false, false }
 }
 
-// Scan implements eval.View. As for Get, a key expires by the time of its own tablet.
+// Scan implements eval.View.
 func (v *draftView) Scan(from uint16, hash uint64, fn func(slot uint16, hash uint64, key []byte, r record.Record) bool) {
 	v.writeView.Scan(from, hash, func(s uint16, hash uint64, key []byte, r record.Record) bool {
-		if r.ExpireAt == 0 {
-			return fn(s, hash, key, r)
-		}
-		now := v.draft.cfg.Source.TimeOf(s)
-		if r.Version == draftVersion {
-			now = min(now, v.now)
-		}
-		if r.Expired(now) {
-			r.ExpireAt = 1
-		} else {
-			r.ExpireAt = max(r.ExpireAt, v.now+1)
+		if r.ExpireAt != 0 {
+			v.expireByTablet(s, &r)
 		}
 		return fn(s, hash, key, r)
 	})
+}
+
+// expireByTablet changes the expiry of a record that a scan has found in a slot. As for Get, a key expires by the time of its own tablet.
+func (v *draftView) expireByTablet(s uint16, r *record.Record) {
+	now := v.draft.cfg.Source.TimeOf(s)
+	if r.Version == draftVersion {
+		now = min(now, v.now)
+	}
+	if r.Expired(now) {
+		r.ExpireAt = 1
+	} else {
+		r.ExpireAt = max(r.ExpireAt, v.now+1)
+	}
 }
 
 // Now implements eval.View.

@@ -24,6 +24,8 @@ type draftStore struct {
 	owners []txn.Key
 	// peeking is set while the values of records are not needed.
 	peeking bool
+	// prefix is that of the current scan of keys.
+	prefix []byte
 }
 
 // firstSourceNumber is above the numbers of all collections that a batch creates.
@@ -99,9 +101,14 @@ func (s *draftStore) record(stored []byte) ([]byte, error) {
 
 // Scan implements kv.Reader. The range lies within one collection, or one database.
 func (s *draftStore) Scan(lower, upper []byte, fn func(key, value []byte) bool) error {
-	switch area, db, _ := record.AreaOf(lower); {
+	switch area, _, _ := record.AreaOf(lower); {
 	case area == record.Head:
-		return s.list(db, lower, upper, fn)
+		return s.ScanKeys(lower, upper, func(stored []byte, value *kv.LazyValue) bool {
+			if value.Bytes == nil {
+				return fn(stored, s.unlisted(stored))
+			}
+			return fn(stored, value.Bytes)
+		})
 	case lower[0] == prefixLibrary:
 		return s.local.Scan(lower, upper, fn)
 	}
@@ -140,20 +147,39 @@ func (s *draftStore) elements(lower, upper []byte, descend bool, fn func(key, va
 	})
 }
 
-func (s *draftStore) list(db record.Database, lower, upper []byte, fn func(key, value []byte) bool) (err error) {
+// ScanKeys implements kv.KeyScanner. The range lies within one database. The records lack their values.
+func (s *draftStore) ScanKeys(lower, upper []byte, fn func(key []byte, value *kv.LazyValue) bool) (err error) {
 	if bytes.Compare(lower, upper) >= 0 {
 		return nil
 	}
+	_, db, _ := record.AreaOf(lower)
 	stored := []byte{lower[0]}
-	s.source.List(uint8(db), within(1, lower, upper), func(name string, value []byte) bool {
-		var r record.Record
-		if r, err = record.Decode(nil, value); err != nil {
-			return false
-		}
+	lazy := kv.LazyValue{Load: func() ([]byte, error) { return s.unlisted(stored), nil }}
+	s.source.List(uint8(db), s.prefix, within(1, lower, upper), func(name string, value []byte) bool {
 		stored = append(stored[:1], name...)
-		return fn(stored, r.Append(nil, stored))
+		lazy.Len, lazy.Bytes = longRecord, nil
+		if len(value) > 0 {
+			var r record.Record
+			if r, err = record.Decode(nil, value); err != nil {
+				return false
+			}
+			lazy.Bytes = r.Append(nil, stored)
+			lazy.Len = len(lazy.Bytes)
+		}
+		return fn(stored, &lazy)
 	})
 	return err
+}
+
+// unlisted returns a record that a listing has left out, without its value. That of a key that the Source lacks has expired.
+func (s *draftStore) unlisted(stored []byte) []byte {
+	k, r := s.keyOf(stored), record.Record{Kind: record.String, ExpireAt: 1}
+	s.source.Use(k)
+	if found, _ := s.source.Record(k, false); found != nil {
+		r = *found
+	}
+	r.Value, r.Elements = nil, record.Elements{}
+	return r.Append(nil, stored)
 }
 
 // readScript returns a script from the store of a tablet, like command.View.Script.

@@ -57,7 +57,7 @@ func (s timedSource) Record(k txn.Key, _ bool) (*record.Record, bool) {
 	return nil, false
 }
 
-func (s timedSource) List(_ uint8, _ txn.Range, fn func(name string, value []byte) bool) {
+func (s timedSource) List(_ uint8, _ []byte, _ txn.Range, fn func(name string, value []byte) bool) {
 	listing := map[string][]byte{}
 	for name := range s.keys {
 		listing[string(record.AppendKey(nil, 0, slot.Of([]byte(name)), []byte(name))[1:])] = s.record(name).Append(nil, nil)

@@ -49,7 +49,9 @@ func (v *readView) find(w *txn.Want) (f txn.Found) {
 	v.Select(w.Key.Database)
 	v.newPlace, v.stranded = w.Key.New, w.Key.Stranded
 	if w.Kind == txn.Listing {
-		f.Range, f.Elements = page(w, v.list)
+		f.Range, f.Elements = page(w, func(lower, upper []byte, fn func(key, value []byte) bool) {
+			v.list([]byte(w.Key.Name), lower, upper, fn)
+		})
 		return f
 	}
 	key := []byte(w.Key.Name)
@@ -113,8 +115,8 @@ func (v *readView) evenExpired(key []byte) *record.Record {
 	return &r
 }
 
-// list scans the keys of the selected database in ascending order, as the elements of a txn.Listing.
-func (v *readView) list(lower, upper []byte, fn func(key, value []byte) bool) {
+// list scans the keys of the selected database in ascending order, as the elements of a txn.Listing with a prefix.
+func (v *readView) list(prefix, lower, upper []byte, fn func(key, value []byte) bool) {
 	from, to := record.Range(record.Head, v.db, v.data.first, v.data.last)
 	if k := append(from[:1:1], lower...); bytes.Compare(k, from) > 0 {
 		from = k
@@ -123,12 +125,19 @@ func (v *readView) list(lower, upper []byte, fn func(key, value []byte) bool) {
 		to = k
 	}
 	var bad error
-	err := v.r.State.Scan(from, to, func(stored, value []byte) bool {
+	err := v.scanState(from, to, func(stored []byte, lazy *kv.LazyValue) bool {
+		v.CountRead(len(stored))
+		if _, _, key, err := record.ParseKey(stored); err == nil && lazy.Len >= longRecord && !bytes.HasPrefix(key, prefix) {
+			return fn(stored[1:], nil)
+		}
+		var value []byte
 		var r record.Record
+		if value, bad = lazy.Get(); bad != nil {
+			return false
+		}
 		if r, bad = record.Decode(stored, value); bad != nil {
 			return false
 		}
-		v.CountRead(len(stored))
 		r.Value, r.Elements = nil, record.Elements{}
 		return fn(stored[1:], r.Append(nil, nil))
 	})

@@ -75,9 +75,11 @@ func (*tabletSource) Guesses() int { return 0 }
 
 // No divisible command needs the other methods of Source.
 
-func (*tabletSource) TimeOf(uint16) int64                              { panic(errBeyondTablet) }
-func (*tabletSource) Version(txn.Key) uint64                           { panic(errBeyondTablet) }
-func (*tabletSource) Inspect(txn.Key, watch.Query) watch.Finding       { panic(errBeyondTablet) }
-func (*tabletSource) List(uint8, txn.Range, func(string, []byte) bool) { panic(errBeyondTablet) }
-func (*tabletSource) Size(uint8) txn.Size                              { panic(errBeyondTablet) }
-func (*tabletSource) UseAll()                                          { panic(errBeyondTablet) }
+func (*tabletSource) TimeOf(uint16) int64                        { panic(errBeyondTablet) }
+func (*tabletSource) Version(txn.Key) uint64                     { panic(errBeyondTablet) }
+func (*tabletSource) Inspect(txn.Key, watch.Query) watch.Finding { panic(errBeyondTablet) }
+func (*tabletSource) List(uint8, []byte, txn.Range, func(string, []byte) bool) {
+	panic(errBeyondTablet)
+}
+func (*tabletSource) Size(uint8) txn.Size { panic(errBeyondTablet) }
+func (*tabletSource) UseAll()             { panic(errBeyondTablet) }

@@ -218,27 +218,27 @@ type scanner interface {
 	Descend(lower, upper []byte, fn func(key, value []byte) bool) error
 }
 
-// scan calls fn for the records of the database from a position on. It stops at a decoding error.
-func (v *view) scan(r scanner, s uint16, hash uint64, fn func(slot uint16, hash uint64, key []byte, r record.Record) bool) error {
-	return v.scanPairs(r.Scan, false, s, hash, func(s uint16, hash uint64, key []byte, r *record.Record) bool { return fn(s, hash, key, *r) })
-}
-
-// scanPairs is like scan with a function that scans the state. If that omits values, fn gets the zero record for them.
-func (v *view) scanPairs(pairs func(lower, upper []byte, fn func(key, value []byte) bool) error, omits bool,
-	s uint16, hash uint64, fn func(slot uint16, hash uint64, key []byte, r *record.Record) bool,
-) error {
+// beginScan notes that the command scans the database, and returns the range of its records from a position on. ok is false if the tablet
+// ends before that position.
+func (v *view) beginScan(s uint16, hash uint64) (lower, upper []byte, ok bool) {
 	v.useAll()
 	v.slots.all = true
 	if s < v.data.first {
 		s, hash = v.data.first, 0
 	}
-	if s > v.data.last {
+	_, upper = record.Range(record.Head, v.db, v.data.first, v.data.last)
+	return record.AppendPosition(nil, v.db, s, hash), upper, s <= v.data.last
+}
+
+// scan calls fn for the records of the database from a position on. It stops at a decoding error.
+func (v *view) scan(r scanner, s uint16, hash uint64, fn func(slot uint16, hash uint64, key []byte, r record.Record) bool) error {
+	lower, upper, ok := v.beginScan(s, hash)
+	if !ok {
 		return nil
 	}
-	_, upper := record.Range(record.Head, v.db, v.data.first, v.data.last)
 	var bad error
-	var rec, omitted record.Record
-	err := pairs(record.AppendPosition(nil, v.db, s, hash), upper, func(stored, value []byte) bool {
+	var rec record.Record
+	err := r.Scan(lower, upper, func(stored, value []byte) bool {
 		var at uint16
 		var h uint64
 		var key []byte
@@ -249,14 +249,11 @@ func (v *view) scanPairs(pairs func(lower, upper []byte, fn func(key, value []by
 		v.work += eval.RecordWork + len(value)
 		v.besidesWork += len(key)
 		v.checkAllowance()
-		if omits && value == nil {
-			return fn(at, h, key, &omitted)
-		}
 		rec, bad = record.Decode(stored, value)
 		if bad != nil {
 			return false
 		}
-		return fn(at, h, key, &rec)
+		return fn(at, h, key, rec)
 	})
 	return errors.Join(err, bad)
 }

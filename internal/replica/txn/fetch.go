@@ -34,7 +34,7 @@ const (
 // Want names data that the coordinator needs.
 type Want struct {
 	Kind WantKind
-	// Key has no name for a Listing.
+	// For a Listing, the name of Key is a prefix.
 	Key Key
 	// Range, Descend and Bytes select elements: those at the beginning of the range, or at its end, with about this size. For a Record or
 	// a Version, Bytes is 0, or the length of the longest value that is wanted with it.
@@ -57,7 +57,8 @@ const (
 	// Neighbours is like Elements, but may end before the first one.
 	Neighbours
 	// Listing is like Elements for the keys of a database. The key of an element is a stored key without its first byte, and the value is
-	// the record without value and elements.
+	// the record without value and elements. The value may be empty if the key lacks the prefix, so that the tablet need not read a long
+	// record. A prefix needs format.MatchedScans.
 	Listing
 	// Watch is like Version, and answers a query about a watched key. The lower bound of the range is the encoded watch.Query, and the
 	// value of the only element is the watch.Finding. It needs format.RememberedDeletions.

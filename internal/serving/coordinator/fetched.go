@@ -397,7 +397,7 @@ func (f *fetched) Size(database uint8) (sum txn.Size) {
 }
 
 // List implements statemachine.Source.
-func (f *fetched) List(database uint8, r txn.Range, fn func(name string, value []byte) bool) {
+func (f *fetched) List(database uint8, prefix []byte, r txn.Range, fn func(name string, value []byte) bool) {
 	f.UseAll()
 	f.scanned = f.all
 	c := &f.listings[database]
@@ -411,7 +411,7 @@ func (f *fetched) List(database uint8, r txn.Range, fn func(name string, value [
 			own.Upper = r.Upper
 		}
 		more = p.first.Sizes[database].Keys == 0 || f.visit(c, nil, own, false, fn, func(rest txn.Range) {
-			f.want(p, txn.Want{Kind: txn.Listing, Key: txn.Key{Database: database}, Range: rest, Bytes: c.pageBytes()})
+			f.want(p, txn.Want{Kind: txn.Listing, Key: txn.Key{Database: database, Name: string(prefix)}, Range: rest, Bytes: c.pageBytes()})
 		})
 	}
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/eval"
-	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/search/shard"
 )
 
@@ -68,7 +67,7 @@ func (w *walk) step(v eval.Placed, from position, end uint16) position {
 			next.slot, next.hash = first, 0
 		}
 		last, paused := next, false
-		v.ScanKeys(next.slot, next.hash, func(s uint16, hash uint64, key []byte, _ *record.Record) bool {
+		v.ScanKeys(nil, next.slot, next.hash, func(s uint16, hash uint64, key []byte, _ *eval.LazyRecord) bool {
 			full := looked >= stepKeys || len(keys) >= w.documents
 			if paused = !w.slots.has(s) || full && (s != last.slot || hash != last.hash); paused { // keys with one hash stay together
 				next.slot, next.hash = s, hash

@@ -41,7 +41,7 @@ type Config struct {
 	Vital string
 	// LastVital makes all prefixes from Vital up to this one vital (default Vital). Vital values never go to blob files.
 	LastVital string
-	// Needless, if not nil, reports whether a kv.KeyScanner may leave out the value of a pair. Tables keep its results.
+	// Needless, if not nil, reports whether a list of keys can do without the value of a pair (kv.LazyValue). Tables keep its results.
 	Needless func(key, value []byte) bool
 	// Plain, if not nil, reports whether a kv.LengthReader may return only the length of the value of a pair. Tables keep its results,
 	// after MarkPlainValues.

@@ -34,7 +34,7 @@ func (r *snapshot) scanPage(it *pebble.Iterator, lower, upper []byte, n *steps, 
 		}
 		return ok
 	}
-	return scanFrom(first, memkey.Ascending, omitNone, &above, it, n, func(key, value []byte) bool {
+	return scanFrom(first, memkey.Ascending, nil, &above, it, n, func(key, value []byte) bool {
 		more := fn(key, value)
 		if !more {
 			r.gaps.Store(found)

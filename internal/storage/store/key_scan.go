@@ -24,60 +24,69 @@ func (s *Store) attribute(key []byte, _ int, value []byte) (bits pebble.ShortAtt
 	return bits, nil
 }
 
-// omission tells which values a scan need not read.
-type omission uint8
-
-const (
-	omitNone omission = iota
-	omitNeedless
-	omitAll
-)
-
-// valueOf returns the value at an iterator, or nil in place of one that is omitted. A needless value is omitted only in a blob file.
-func valueOf(it *pebble.Iterator, omit omission) ([]byte, error) {
-	switch omit {
-	case omitAll:
-		return nil, nil
-	case omitNeedless:
-		lazy := it.LazyValue()
-		if bits, ok := lazy.TryGetShortAttribute(); ok && bits&needlessBit != 0 {
-			return nil, nil
-		}
-	}
-	return it.ValueAndErr()
+// lazyValues turns a scan into one of keys: it leaves the values in blob files unread until the caller loads them.
+type lazyValues struct {
+	fn func(key []byte, value *kv.LazyValue) bool
+	// it is at the key that fn gets next, unless that is a change above Pebble.
+	it    *pebble.Iterator
+	value kv.LazyValue
 }
 
-// omitting returns a function that calls fn with nil in place of each short needless value. A long one that was read nevertheless
-// stays, so that the caller can count its cost.
-func (c *Config) omitting(fn func(key, value []byte) bool) func(key, value []byte) bool {
-	if c.Needless == nil {
-		return fn
+func newLazyValues(fn func(key []byte, value *kv.LazyValue) bool) *lazyValues {
+	l := &lazyValues{fn: fn}
+	l.value.Load = l.load
+	return l
+}
+
+// read returns the value at an iterator, or nil if it lies in a blob file. A nil lazyValues reads all values.
+func (l *lazyValues) read(it *pebble.Iterator) ([]byte, error) {
+	if l == nil {
+		return it.ValueAndErr()
 	}
-	return func(key, value []byte) bool {
-		if value != nil && len(value) < minSeparatedValue && c.Needless(key, value) {
-			value = nil
-		}
-		return fn(key, value)
+	l.it = it
+	lazy := it.LazyValue()
+	bits, separated := lazy.TryGetShortAttribute()
+	if !separated {
+		l.value.InTable = true
+		return it.ValueAndErr()
 	}
+	l.value.Len, l.value.Needless = lazy.Len(), bits&needlessBit != 0
+	return nil, nil
+}
+
+// pass is the function of the scan.
+func (l *lazyValues) pass(key, value []byte) bool {
+	v := &l.value
+	if v.Bytes = value; value != nil {
+		v.Len = len(value)
+	}
+	more := l.fn(key, v)
+	v.Len, v.Needless, v.InTable = 0, false, false
+	return more
+}
+
+func (l *lazyValues) load() ([]byte, error) {
+	value, err := l.it.ValueAndErr()
+	if err != nil {
+		return nil, readError("scan", err)
+	}
+	return value, nil
 }
 
 // ScanKeys implements kv.KeyScanner.
-func (s *Store) ScanKeys(lower, upper []byte, fn func(key, value []byte) bool) error {
-	return s.scan(scanMode{direction: memkey.Ascending, omit: omitNeedless}, lower, upper, s.cfg.omitting(fn))
-}
-
-// ListKeys implements kv.KeyLister.
-func (s *Store) ListKeys(lower, upper []byte, fn func(key []byte) bool) error {
-	return s.scan(scanMode{direction: memkey.Ascending, omit: omitAll}, lower, upper, func(key, _ []byte) bool { return fn(key) })
+func (s *Store) ScanKeys(lower, upper []byte, fn func(key []byte, value *kv.LazyValue) bool) error {
+	l := newLazyValues(fn)
+	return s.scan(scanMode{direction: memkey.Ascending, lazy: l}, lower, upper, l.pass)
 }
 
 // ScanKeysAt implements kv.VersionKeyScanner.
-func (s *Store) ScanKeysAt(version uint64, lower, upper []byte, fn func(key, value []byte) bool) error {
-	return s.scan(scanMode{direction: memkey.Ascending, version: &version, omit: omitNeedless}, lower, upper, s.cfg.omitting(fn))
+func (s *Store) ScanKeysAt(version uint64, lower, upper []byte, fn func(key []byte, value *kv.LazyValue) bool) error {
+	l := newLazyValues(fn)
+	return s.scan(scanMode{direction: memkey.Ascending, version: &version, lazy: l}, lower, upper, l.pass)
 }
 
 // ScanKeys implements kv.KeyScanner.
-func (r *snapshot) ScanKeys(lower, upper []byte, fn func(key, value []byte) bool) error {
+func (r *snapshot) ScanKeys(lower, upper []byte, fn func(key []byte, value *kv.LazyValue) bool) error {
 	if !r.enter() {
 		return kv.ErrClosed
 	}
@@ -88,5 +97,6 @@ func (r *snapshot) ScanKeys(lower, upper []byte, fn func(key, value []byte) bool
 	}
 	var n steps
 	defer r.store.wasted.note(lower, upper, &n)
-	return scan(memkey.Ascending, omitNeedless, r.above.Between(memkey.Ascending, lower, upper), it, &n, r.store.cfg.omitting(fn))
+	l := newLazyValues(fn)
+	return scan(memkey.Ascending, l, r.above.Between(memkey.Ascending, lower, upper), it, &n, l.pass)
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/quorddb/quord/internal/storage/store"
 )
 
-// A scan of keys does not read the blob files for needless values, so SCAN is as fast with long values as with short ones.
-func TestScanKeysReadsNoNeedlessValue(t *testing.T) {
+// A scan of keys reads the blob files only for the values that its caller loads, so SCAN is as fast with long values as with short ones.
+func TestScanKeysReadsValuesOnDemand(t *testing.T) {
 	const last = blobKeys - 1
 	b := newBlobStore(t)
 	b.cfg.Needless = func(key, _ []byte) bool { return !bytes.Equal(key, blobKey(last)) }
@@ -25,9 +25,14 @@ func TestScanKeysReadsNoNeedlessValue(t *testing.T) {
 	defer snapshot.Close()
 	for _, r := range []kv.Reader{b.Store, snapshot, &kv.View{Store: b.Store, Version: b.Version()}} {
 		n := 0
-		b.must(r.(kv.KeyScanner).ScanKeys(blobKey(0), blobKey(blobKeys), func(key, value []byte) bool {
-			if !bytes.Equal(key, blobKey(n)) || n < last && value != nil || n == last && !bytes.Equal(value, blobValue(n)) {
-				t.Errorf("%T: key %d is %q, with %d bytes", r, n, key, len(value))
+		b.must(r.(kv.KeyScanner).ScanKeys(blobKey(0), blobKey(blobKeys), func(key []byte, value *kv.LazyValue) bool {
+			if !bytes.Equal(key, blobKey(n)) || value.Bytes != nil || value.Len != len(blobValue(n)) || value.Needless != (n < last) || value.InTable {
+				t.Errorf("%T: key %d is %q, with %+v", r, n, key, value)
+			}
+			if n == last {
+				if b, err := value.Get(); err != nil || !bytes.Equal(b, blobValue(n)) {
+					t.Errorf("%T: the last value has %d bytes: %v", r, len(b), err)
+				}
 			}
 			n++
 			return true
@@ -39,6 +44,14 @@ func TestScanKeysReadsNoNeedlessValue(t *testing.T) {
 	if err := b.Scan(blobKey(0), blobKey(blobKeys), func(_, _ []byte) bool { return true }); err == nil {
 		t.Error("the values are readable, so the test shows nothing")
 	}
+	var loaded error
+	_ = b.ScanKeys(blobKey(0), blobKey(blobKeys), func(_ []byte, value *kv.LazyValue) bool { // it may repeat the error
+		_, loaded = value.Get()
+		return loaded == nil
+	})
+	if loaded == nil {
+		t.Error("a value is loaded from a bad sector")
+	}
 }
 
 // A scan of keys reads the long values that lie in tables. Their caller must see them, or one SCAN could read gigabytes.
@@ -48,8 +61,8 @@ func TestScanKeysPassesTheLongValuesThatItReads(t *testing.T) {
 	defer func() { b.must(b.Close()) }()
 	b.fill()
 	n := 0
-	b.must(b.ScanKeys(blobKey(0), blobKey(blobKeys), func(_, value []byte) bool {
-		if bytes.Equal(value, blobValue(n)) {
+	b.must(b.ScanKeys(blobKey(0), blobKey(blobKeys), func(_ []byte, value *kv.LazyValue) bool {
+		if value.InTable && value.Len == len(value.Bytes) && bytes.Equal(value.Bytes, blobValue(n)) {
 			n++
 		}
 		return true

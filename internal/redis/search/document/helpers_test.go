@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/memview"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/search/schema"
 	"github.com/quorddb/quord/internal/redis/search/shard"
@@ -27,7 +28,8 @@ func (v *testView) LookIn(slot uint16) { v.slot = slot }
 
 func (v *testView) SetTouching(bool) {}
 
-func (v *testView) ScanKeys(uint16, uint64, func(uint16, uint64, []byte, *record.Record) bool) {}
+func (v *testView) ScanKeys([]byte, uint16, uint64, func(uint16, uint64, []byte, *eval.LazyRecord) bool) {
+}
 
 func (v *testView) Hold(bytes int) { v.held += bytes }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/quorddb/quord/internal/base/slot"
 	commands "github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/command/memview"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/redis/search/document"
@@ -56,8 +57,8 @@ func (v *tablet) Get(key []byte) (record.Record, bool) {
 	return v.View.Get(key)
 }
 
-func (v *tablet) ScanKeys(from uint16, hash uint64, fn func(uint16, uint64, []byte, *record.Record) bool) {
-	v.Scan(from, hash, func(slot uint16, hash uint64, key []byte, r record.Record) bool { return fn(slot, hash, key, &r) })
+func (v *tablet) ScanKeys(_ []byte, from uint16, hash uint64, fn func(uint16, uint64, []byte, *eval.LazyRecord) bool) {
+	eval.ScanRecords(v, from, hash, fn)
 }
 
 func (v *tablet) Spend(n int) int {

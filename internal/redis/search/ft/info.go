@@ -4,7 +4,7 @@ import (
 	"bytes"
 
 	"github.com/quorddb/quord/internal/base/codec"
-	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/search/document"
 	"github.com/quorddb/quord/internal/redis/search/schema"
 	"github.com/quorddb/quord/internal/redis/search/shard"
@@ -80,14 +80,14 @@ type position struct {
 // findDocuments returns the next keys that the index may hold, and the position after them. more is false after the last key.
 func (e *evaluation) findDocuments(from position) (places []shard.Place, next position, more bool) {
 	now, layout := e.Now(), e.Layout()
-	e.ScanKeys(from.slot, from.hash, func(slot uint16, hash uint64, key []byte, r *record.Record) bool {
+	e.ScanKeys(nil, from.slot, from.hash, func(slot uint16, hash uint64, key []byte, r *eval.LazyRecord) bool {
 		at := position{slot, hash}
 		more, next = len(places) >= walkKeys && at != next, at // keys with one hash stay together
 		switch e.Spend(walkWork + len(e.call.index.Prefixes)); {
 		case more || !e.call.index.Holds(key):
-		case r.Expired(now):
-			if r.ExpireAt <= now {
-				e.NoteExpired(key, r.ExpireAt)
+		case r.Get().Expired(now):
+			if at := r.Record.ExpireAt; at <= now {
+				e.NoteExpired(key, at)
 			}
 		case layout.MovesBegun() == 0 || !layout.Strands(0, key, slot):
 			places = append(places, shard.Place{Key: string(key), Slot: slot})
