@@ -17,6 +17,7 @@ import (
 	"github.com/quorddb/quord/internal/front/server"
 	"github.com/quorddb/quord/internal/front/topology"
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/storage/store"
 )
 
 // backend implements server.Backend for the client sessions.
@@ -251,30 +252,30 @@ func (b *backend) Recover(ctx context.Context, tablet uint32, dryRun bool) (admi
 // Identity implements server.Backend.
 func (b *backend) Identity() server.Identity {
 	n := b.node
-	id := server.Identity{
+	return server.Identity{
 		NodeID: n.self.String(), Version: n.build.Version, Addr: n.addrs.RESP, PeerAddr: n.addrs.Peer, HTTPAddr: n.addrs.HTTP, ClusterAddr: n.addrs.Cluster,
 		Zone: n.cfg.Zone, Started: n.started, Dir: n.cfg.Dir,
 	}
-	_ = n.worker.doUnlessStuck(n.ctx, func(c *core.Core) { // otherwise these fields are empty
-		id.ClusterID = c.Membership().Cluster().String()
-		if reg := c.Membership().Registry(); reg != nil {
-			id.Replicas = reg.Settings().Replicas
-		}
-	})
-	return id
 }
 
 // Metrics implements server.Backend.
 func (b *backend) Metrics() server.NodeMetrics {
 	n := b.node
-	m, err := n.store.Metrics()
-	if err != nil {
-		n.log.Warn("the store's figures cannot be read", "error", err)
-	}
+	m := n.storeSize.Get(b.Now(), func() store.Metrics {
+		m, err := n.store.Metrics()
+		if err != nil {
+			n.log.Warn("the store's figures cannot be read", "error", err)
+		}
+		return m
+	})
 	f := server.NodeMetrics{
 		StoreBytes: m.DiskBytes, DiskFree: m.DiskFreeBytes, MaxMemory: uint64(n.cfg.Memory),
 	}
 	_ = n.worker.doUnlessStuck(n.ctx, func(c *core.Core) { // otherwise these figures are 0
+		f.ClusterID = c.Membership().Cluster().String()
+		if reg := c.Membership().Registry(); reg != nil {
+			f.Replicas = reg.Settings().Replicas
+		}
 		figures := c.Metrics()
 		f.Members, f.Voters, f.Leads, f.Holds = figures.Members, figures.Voters, figures.Leads, figures.Holds
 		f.DataBytes, f.EvictedKeys = figures.DataBytes, figures.Evicted

@@ -28,6 +28,7 @@ import (
 	"github.com/quorddb/quord/internal/front/audit"
 	"github.com/quorddb/quord/internal/front/httpd"
 	"github.com/quorddb/quord/internal/front/operator"
+	"github.com/quorddb/quord/internal/front/process"
 	"github.com/quorddb/quord/internal/front/server"
 	"github.com/quorddb/quord/internal/front/web"
 	"github.com/quorddb/quord/internal/node/config"
@@ -53,8 +54,9 @@ type Node struct {
 	replaced   []string    // see replacedPasswords
 
 	store     *store.Store
-	broken    chan error // capacity 1: the reason why the store refuses writes
-	loops     *loop.Set  // nil on a system without them
+	storeSize process.Sample[store.Metrics] // for INFO
+	broken    chan error                    // capacity 1: the reason why the store refuses writes
+	loops     *loop.Set                     // nil on a system without them
 	worker    *worker
 	net       *peer.Transport
 	links     *links.Table

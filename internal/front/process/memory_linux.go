@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"os"
 	"strconv"
+	"sync"
 )
 
 // Resident returns the process's resident set size and its peak in bytes; 0 means unknown.
@@ -20,13 +21,15 @@ func Resident() (now, peak uint64) {
 }
 
 // SystemMemory returns the memory of the machine in bytes; 0 means unknown.
-func SystemMemory() uint64 {
+func SystemMemory() uint64 { return systemMemory() }
+
+var systemMemory = sync.OnceValue(func() uint64 {
 	b, err := os.ReadFile("/proc/meminfo")
 	if err != nil {
 		return 0
 	}
 	return statusBytes(b, "MemTotal:")
-}
+})
 
 // statusBytes returns the value of a line such as "VmRSS:   1234 kB" in /proc/self/status (proc(5)), in bytes, or 0.
 func statusBytes(status []byte, name string) uint64 {

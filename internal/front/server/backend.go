@@ -86,7 +86,7 @@ type Backend interface {
 	// a role. That is 0 for an attempt.
 	RecordAttempt(ctx context.Context, attempt uint32, reached role.Role) error
 
-	// Identity describes this node, for INFO and HELLO.
+	// Identity describes this node, for INFO and HELLO. It does not wait for the worker.
 	Identity() Identity
 	// Metrics returns the node's metrics for INFO. It must be quick and must not wait for other nodes.
 	Metrics() NodeMetrics
@@ -96,29 +96,29 @@ type Backend interface {
 
 // Identity describes a node.
 type Identity struct {
-	NodeID    string
-	ClusterID string
+	NodeID string
 	// Version is the version of Quord.
 	Version string
 	// Addr, ClusterAddr, PeerAddr and HTTPAddr are the advertised addresses.
 	Addr, ClusterAddr, PeerAddr, HTTPAddr string
 	Zone                                  string
 	Started                               time.Time
-	// Replicas is the replication factor of the cluster.
-	Replicas int
 	// Dir is the data directory.
 	Dir string
 }
 
 // NodeMetrics are the metrics of a node that INFO shows.
 type NodeMetrics struct {
+	ClusterID string
+	// Replicas is the replication factor of the cluster.
+	Replicas int
 	// Members counts the nodes of the cluster that are up.
 	Members int
 	// Voters is the smallest number of voters of any tablet, as far as the node knows; 0 means unknown.
 	Voters int
 	// Leads is the number of tablets that the node leads, Holds the number of its replicas.
 	Leads, Holds int
-	// StoreBytes is the size of the store, DiskFree the free space of the file system of the data directory.
+	// StoreBytes is the size of the store, DiskFree the free space of the file system of the data directory. Both are a process.Sample.
 	StoreBytes, DiskFree uint64
 	// MaxMemory bounds the memory of caches and queues, in bytes; 0 means unknown.
 	MaxMemory uint64

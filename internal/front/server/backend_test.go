@@ -39,6 +39,7 @@ import (
 type fakeNode struct {
 	peer         *Server // see AskAll
 	replicaReads atomic.Pointer[func() bool]
+	described    atomic.Int64 // calls of Metrics
 
 	format format.Number  // 0: the newest
 	raised atomic.Bool    // overrides format while the server runs
@@ -590,7 +591,7 @@ func (n *fakeNode) SetParameters(_ context.Context, values map[string]string) er
 }
 
 func (n *fakeNode) Identity() Identity {
-	return Identity{NodeID: "node-1", ClusterID: "cluster-1", Version: "0.1.0", Replicas: 3, Started: time.Now()}
+	return Identity{NodeID: "node-1", Version: "0.1.0", Started: time.Now()}
 }
 
 func (*fakeNode) ListIndexes(context.Context, *admin.Search) {}
@@ -598,5 +599,6 @@ func (*fakeNode) ListIndexes(context.Context, *admin.Search) {}
 func (*fakeNode) Shards() indexing.Report { return indexing.Report{} }
 
 func (n *fakeNode) Metrics() NodeMetrics {
-	return NodeMetrics{Members: 3, Voters: 3, Leads: n.slots.Len(), Holds: n.slots.Len()}
+	n.described.Add(1)
+	return NodeMetrics{ClusterID: "cluster-1", Replicas: 3, Members: 3, Voters: 3, Leads: n.slots.Len(), Holds: n.slots.Len()}
 }

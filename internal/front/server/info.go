@@ -5,7 +5,9 @@ import (
 	"os"
 	"runtime"
 	"slices"
+	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/quorddb/quord/internal/cluster/pubsub"
@@ -50,9 +52,30 @@ type infoText struct {
 	client       *session
 	clusterAware bool   // of the client
 	port         string // to which the client is connected
+
+	// Each of these asks at most once for all sections.
+	node    func() NodeMetrics
+	metrics func() Metrics // without ByCommand
 }
 
-func (p *infoText) line(key string, value any) { fmt.Fprintf(p, "%s:%v\r\n", key, value) }
+func (p *infoText) line(key string, value any) {
+	var number [20]byte
+	p.WriteString(key)
+	p.WriteByte(':')
+	switch v := value.(type) {
+	case string:
+		p.WriteString(v)
+	case int:
+		p.Write(strconv.AppendInt(number[:0], int64(v), 10))
+	case int64:
+		p.Write(strconv.AppendInt(number[:0], v, 10))
+	case uint64:
+		p.Write(strconv.AppendUint(number[:0], v, 10))
+	default:
+		fmt.Fprint(p, v)
+	}
+	p.WriteString("\r\n")
+}
 
 // lines writes one line for each pair of key and value.
 func (p *infoText) lines(kv ...any) {
@@ -60,6 +83,9 @@ func (p *infoText) lines(kv ...any) {
 		p.line(kv[i].(string), kv[i+1])
 	}
 }
+
+// usualInfo is about the length of INFO without arguments, in bytes.
+const usualInfo = 4 << 10
 
 // info implements INFO [section ...]. It ignores unknown sections, as Redis does.
 func (c *session) info(args [][]byte, out []byte) []byte {
@@ -72,6 +98,8 @@ func (c *session) info(args [][]byte, out []byte) []byte {
 		return len(args) == 1 && s.byDefault
 	}
 	p := infoText{srv: c.srv, client: c, clusterAware: c.clusterAware, port: portOf(c.laddr)}
+	p.node, p.metrics = sync.OnceValue(c.srv.backend.Metrics), sync.OnceValue(c.srv.totals)
+	p.Grow(usualInfo)
 	for _, s := range sections {
 		if !want(s) {
 			continue
@@ -119,7 +147,7 @@ func (p *infoText) writeSearch() {
 func portOf(addr string) string { return addr[strings.LastIndexByte(addr, ':')+1:] }
 
 func (p *infoText) writeClients() {
-	m := p.srv.Metrics()
+	m := p.metrics()
 	p.lines("connected_clients", m.Connections, "maxclients", m.MaxConnections, "blocked_clients", p.srv.blocked.Load(),
 		"watching_clients", p.srv.watching.Load(),
 		"tracking_clients", p.srv.readers.clients.Load(), "pubsub_clients", p.srv.subscribers.Load(), "client_input_bytes", m.InputBytes, "max_client_input_bytes", m.MaxInputBytes,
@@ -132,9 +160,10 @@ func (p *infoText) writeClients() {
 // is; the store's block cache may lie outside of it. used_memory_rss and used_memory_peak are the process's resident set size and its peak.
 func (p *infoText) writeMemory() {
 	heap := process.GoMemory("/memory/classes/heap/objects:bytes")
-	rss, peak := process.Resident()
-	f := p.srv.backend.Metrics()
-	m := p.srv.Metrics()
+	resident := p.srv.resident.Get(p.srv.backend.Now(), readResident)
+	rss, peak := resident.now, resident.peak
+	f := p.node()
+	m := p.metrics()
 	p.lines("mem_clients_normal", m.InputBytes+m.ReplyBytes, "mem_clients_slaves", 0, "mem_replication_backlog", 0, "mem_aof_buffer", 0)
 	limit, used := p.srv.params.Load(), heap
 	if limit.maxMemory > 0 {
@@ -155,6 +184,14 @@ func (p *infoText) writeMemory() {
 		"lazyfree_pending_objects", 0, "lazyfreed_objects", 0)
 }
 
+// residentSize is the result of process.Resident.
+type residentSize struct{ now, peak uint64 }
+
+func readResident() (r residentSize) {
+	r.now, r.peak = process.Resident()
+	return r
+}
+
 func human(n uint64) string {
 	const units = "KMGT"
 	if n < 1024 {
@@ -170,7 +207,7 @@ func human(n uint64) string {
 
 // writePersistence describes the latest backup in the fields for RDB files, and the log in those for the append-only file.
 func (p *infoText) writePersistence() {
-	f := p.srv.backend.Metrics()
+	f := p.node()
 	saving, savingFor := 0, int64(-1)
 	if took, running := p.srv.cfg.Saver.Running(operator.ForSave, operator.ForBGSave); running { // first, so that an ended backup is in lastSave
 		saving, savingFor = 1, int64(took.Seconds())
@@ -192,7 +229,7 @@ func (p *infoText) writePersistence() {
 }
 
 func (p *infoText) writeStats() {
-	m, f := p.srv.Metrics(), p.srv.nodeStats()
+	m, f := p.metrics(), p.srv.sinceReset(p.node())
 	var errors uint64
 	for _, n := range m.Errors {
 		errors += n
@@ -216,10 +253,10 @@ func (p *infoText) writeStats() {
 }
 
 func (p *infoText) writeReplication() {
-	id, f := p.srv.backend.Identity(), p.srv.backend.Metrics()
+	f := p.node()
 	p.writeRole()
 	p.lines("connected_slaves", 0, "master_failover_state", "no-failover",
-		"master_replid", id.ClusterID, "master_repl_offset", 0, "second_repl_offset", -1, "repl_backlog_active", 0, "quord_replicas", id.Replicas, "quord_fewest_voters", f.Voters)
+		"master_replid", f.ClusterID, "master_repl_offset", 0, "second_repl_offset", -1, "repl_backlog_active", 0, "quord_replicas", f.Replicas, "quord_fewest_voters", f.Voters)
 }
 
 func (p *infoText) writeCPU() {
@@ -230,7 +267,7 @@ func (p *infoText) writeCPU() {
 func seconds(d time.Duration) string { return fmt.Sprintf("%.6f", d.Seconds()) }
 
 func (p *infoText) writeCommands() {
-	for _, m := range p.srv.Metrics().ByCommand {
+	for _, m := range p.srv.commandMetrics() {
 		if m.Name == "unknown" {
 			continue
 		}
@@ -246,7 +283,7 @@ func (p *infoText) writeCommands() {
 }
 
 func (p *infoText) writeErrors() {
-	counts := p.srv.Metrics().Errors
+	counts := p.metrics().Errors
 	codes := make([]string, 0, len(counts))
 	for code := range counts {
 		codes = append(codes, code)
@@ -281,10 +318,10 @@ func (p *infoText) writeQuord() {
 	if p.srv.backend.Policies() != nil {
 		exceptions = " except where QUORD.KEYSPACE LIST says otherwise"
 	}
-	id, f := p.srv.backend.Identity(), p.srv.backend.Metrics()
-	p.lines("node_id", id.NodeID, "cluster_id", id.ClusterID, "version", id.Version, "addr", id.Addr, "cluster_addr", id.ClusterAddr,
+	id, f := p.srv.backend.Identity(), p.node()
+	p.lines("node_id", id.NodeID, "cluster_id", f.ClusterID, "version", id.Version, "addr", id.Addr, "cluster_addr", id.ClusterAddr,
 		"peer_addr", id.PeerAddr, "http_addr", id.HTTPAddr, "zone", id.Zone, "members_up", f.Members,
-		"replicas", id.Replicas, "tablets", p.srv.backend.Slots().Len(), "tablets_led", f.Leads, "tablets_held", f.Holds,
+		"replicas", f.Replicas, "tablets", p.srv.backend.Slots().Len(), "tablets_led", f.Leads, "tablets_held", f.Holds,
 		"store_bytes", f.StoreBytes, "disk_free_bytes", f.DiskFree,
 		"durability", "an acknowledged write is on the disks (fsync) of a majority of the replicas of its tablet",
 		"consistency", "linearizable"+exceptions+"; commands and transactions on several keys of one tablet are atomic")

@@ -142,6 +142,13 @@ type Metrics struct {
 
 // Metrics returns the current metrics.
 func (s *Server) Metrics() Metrics {
+	m := s.totals()
+	m.ByCommand = s.commandMetrics()
+	return m
+}
+
+// totals is like Metrics without ByCommand, which takes most of the time.
+func (s *Server) totals() Metrics {
 	s.mu.Lock()
 	connections, strangers := len(s.sessions), s.unauthenticated.Len()
 	s.mu.Unlock()
@@ -153,7 +160,7 @@ func (s *Server) Metrics() Metrics {
 	}
 	replies, repliesWait := s.replies.Usage()
 	c := &s.counted
-	m := Metrics{
+	return Metrics{
 		Connections: connections, MaxConnections: s.cfg.MaxClients,
 		Unauthenticated: strangers, MaxUnauthenticated: s.cfg.maxUnauthenticated(),
 		ThrottledAddrs: s.loginThrottle.Addresses(), MaxThrottledAddrs: auth.MaxThrottled,
@@ -175,19 +182,21 @@ func (s *Server) Metrics() Metrics {
 		Reads:   c.reads.load(),
 		Errors:  s.errors.load(),
 	}
-	for _, e := range s.table {
-		m.add(e)
-	}
-	m.add(s.unknown)
-	slices.SortFunc(m.ByCommand, func(a, b CommandMetrics) int { return cmp.Compare(a.Name, b.Name) })
-	return m
 }
 
-func (m *Metrics) add(e *entry) {
-	c := CommandMetrics{Name: e.name, OK: e.ok.load(), Failed: e.failed.load(), Rejected: e.rejected.Load()}
-	if c.OK.Calls+c.Failed.Calls+c.Rejected > 0 {
-		m.ByCommand = append(m.ByCommand, c)
+// commandMetrics returns Metrics.ByCommand.
+func (s *Server) commandMetrics() (called []CommandMetrics) {
+	add := func(e *entry) {
+		if rejected := e.rejected.Load(); e.ok.calls.Load()+e.failed.calls.Load()+rejected > 0 {
+			called = append(called, CommandMetrics{Name: e.name, OK: e.ok.load(), Failed: e.failed.load(), Rejected: rejected})
+		}
 	}
+	for _, e := range s.table {
+		add(e)
+	}
+	add(s.unknown)
+	slices.SortFunc(called, func(a, b CommandMetrics) int { return cmp.Compare(a.Name, b.Name) })
+	return called
 }
 
 // Resident returns the process's resident set size in bytes.
@@ -196,26 +205,26 @@ func (s *Server) Resident() uint64 {
 	return now
 }
 
-// nodeTotals returns the metrics of the node, with the keys that were read in copies.
-func (s *Server) nodeTotals() NodeMetrics {
-	f, copies := s.backend.Metrics(), s.hot.Metrics()
+// withCopies adds the keys that were read in copies to the metrics of the node.
+func (s *Server) withCopies(f NodeMetrics) NodeMetrics {
+	copies := s.hot.Metrics()
 	f.KeysFound, f.KeysMissed = f.KeysFound+copies.Found, f.KeysMissed+copies.Missed
 	return f
 }
 
-// nodeStats returns the metrics of the node, with its counters since the last CONFIG RESETSTAT.
-func (s *Server) nodeStats() NodeMetrics {
-	at, f := s.atReset.Load(), s.nodeTotals()
+// sinceReset is like withCopies, but the counters begin at the last CONFIG RESETSTAT. That may have come after the metrics were read.
+func (s *Server) sinceReset(node NodeMetrics) NodeMetrics {
+	at, f := s.atReset.Load(), s.withCopies(node)
 	if at != nil {
 		f.KeysFound, f.KeysMissed = f.KeysFound-min(at.KeysFound, f.KeysFound), f.KeysMissed-min(at.KeysMissed, f.KeysMissed)
-		f.ExpiredKeys, f.EvictedKeys = f.ExpiredKeys-at.ExpiredKeys, f.EvictedKeys-at.EvictedKeys
+		f.ExpiredKeys, f.EvictedKeys = f.ExpiredKeys-min(at.ExpiredKeys, f.ExpiredKeys), f.EvictedKeys-min(at.EvictedKeys, f.EvictedKeys)
 	}
 	return f
 }
 
 // resetStats implements CONFIG RESETSTAT.
 func (s *Server) resetStats() {
-	node := s.nodeTotals()
+	node := s.withCopies(s.backend.Metrics())
 	s.atReset.Store(&node)
 	c := &s.counted
 	for _, n := range []*atomic.Uint64{

@@ -18,6 +18,7 @@ import (
 	"github.com/quorddb/quord/internal/front/input"
 	"github.com/quorddb/quord/internal/front/latency"
 	"github.com/quorddb/quord/internal/front/operator"
+	"github.com/quorddb/quord/internal/front/process"
 	"github.com/quorddb/quord/internal/front/report"
 	"github.com/quorddb/quord/internal/front/traffic"
 	"github.com/quorddb/quord/internal/front/usage"
@@ -66,6 +67,7 @@ type Server struct {
 	atReset         atomic.Pointer[NodeMetrics] // at the last CONFIG RESETSTAT, or nil
 	errors          errorCounts
 	keys            keyCountCache
+	resident        process.Sample[residentSize] // for INFO
 	indexes         gather.Known
 	queries         *budget.Budget // of large searches
 	cursors         *cursors.Table
