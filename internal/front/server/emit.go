@@ -58,7 +58,7 @@ func (c *session) emit(b *batch, start time.Time) error {
 		case value != nil:
 			err = c.putValue(b, value)
 		default:
-			err = c.put(b, reply, k.entry.listsKeys)
+			err = c.put(b, reply, k.entry.plainReply)
 		}
 		if err != nil {
 			return c.abandon(b.calls[i+1:], &counting, err)

@@ -23,8 +23,8 @@ type entry struct {
 	barrier bool
 	// staysOnLoop: the handler of a barrier waits only through session.onLoop, or leaves the loop by itself.
 	staysOnLoop bool
-	// listsKeys: the reply has only arrays and strings, so it is the same in RESP2.
-	listsKeys bool
+	// plainReply: the reply needs no conversion for a client in RESP2.
+	plainReply bool
 	// asksTablets: the handler waits for tablets, and may answer TRYAGAIN or CLUSTERDOWN.
 	asksTablets bool
 	timing      timing
@@ -125,7 +125,7 @@ func newTable() (map[*eval.Spec]*entry, *entry, error) {
 		e.barrier = spec.Where == eval.Cluster || barriers[e.name] || waitForGroups[e.name]
 		e.asksTablets = spec.Where == eval.Cluster && !strings.HasPrefix(e.name, "quord.") || waitForGroups[e.name]
 		e.staysOnLoop = e.name == "watch" || e.name == "scan" || e.name == "randomkey" || e.name == "wait" || e.name == "waitaof" || e.name == "ft.search"
-		e.listsKeys = e.name == "scan" || e.name == "keys"
+		e.plainReply = e.name == "scan" || e.name == "keys" || spec.Name == "command" || parent != nil && parent.Name == "command"
 		e.waits = e.name == "wait" || e.name == "waitaof" || e.name == "quord.changes" || e.name == "sync"
 		e.publishes = e.name == "publish" || e.name == "spublish"
 		e.held = isHeld(e)
@@ -184,10 +184,6 @@ func operate(c *session, args [][]byte, out []byte) []byte {
 	out = c.srv.operator.Handle(c.fenced(), c.addr, uint8(c.database.Load()), recheck, args, out)
 	resume(out[before:])
 	return out
-}
-
-func describeCommands(_ *session, args [][]byte, out []byte) []byte {
-	return command.AppendCommand(out, args)
 }
 
 func helpOn(spec *eval.Spec) handler {
