@@ -5,14 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorddb/quord/internal/base/durable"
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/deployment"
 	"github.com/quorddb/quord/internal/cli/migrate"
@@ -62,13 +60,13 @@ func (a *app) export() *cobra.Command {
 		from.Waits, from.Match = status, pattern.NewSet(*match...)
 		defer from.Close()
 		write := func(out io.Writer) error { return export(cmd.Context(), &from, out, p) }
-		if args[0] == "-" {
+		if a.isOutput(args[0]) {
 			if err := write(a.out); err != nil {
 				return err
 			}
 			return p.Missing()
 		}
-		if _, err := os.Stat(args[0]); err == nil {
+		if info, err := os.Stat(args[0]); err == nil && info.Mode().IsRegular() {
 			a.mention("the export replaces " + args[0] + " when it is complete")
 		}
 		if err := writeFile(args[0], write); err != nil {
@@ -86,11 +84,6 @@ func noFunctionsFlag(cmd *cobra.Command, into *bool) {
 
 func noIndexesFlag(cmd *cobra.Command, into *bool) {
 	cmd.Flags().BoolVar(into, "no-indexes", false, "leave out the definitions of the search indexes")
-}
-
-// writeFile creates a file, or replaces it once write has succeeded. Two commands that write the same file have different drafts.
-func writeFile(path string, write func(io.Writer) error) error {
-	return durable.Replace(path, fmt.Sprint(".part", rand.Uint32()), write)
 }
 
 // copied prints the result of export and import. It returns an error if keys are missing.

@@ -93,7 +93,7 @@ func (a *app) redisCLI() *cobra.Command {
 		within := time.Duration(*timeout * float64(time.Second))
 		if *rdb != "" {
 			write := func(to io.Writer) error { return l.FetchRDB(cmd.Context(), within, to) }
-			if *rdb == "-" {
+			if a.isOutput(*rdb) {
 				return write(a.out)
 			}
 			return writeFile(*rdb, write)
