@@ -29,14 +29,17 @@ var errStalled = fmt.Errorf("the output has taken nothing for %v, and backups ha
 // noCut is the reason why a source gives no cut, although its keys may be readable.
 type noCut struct{ error }
 
+// exportKey takes a key or a part of one. unique is set for the keys of a cut, which has each key and each element once.
+type exportKey func(k *keycopy.Key, unique bool) error
+
 // eachAtOnce is like each for the keys of one moment. If the source gives no cut, it says so and calls each.
-func (s *Source) eachAtOnce(ctx context.Context, p *Progress, yield func(*keycopy.Key) error) error {
-	err := s.readCut(ctx, p, yield)
+func (s *Source) eachAtOnce(ctx context.Context, p *Progress, yield exportKey) error {
+	err := s.readCut(ctx, p, func(k *keycopy.Key) error { return yield(k, true) })
 	if !errors.As(err, new(noCut)) {
 		return err
 	}
 	fmt.Fprintf(p.log, "the export is not of one moment, so an element that moves between keys meanwhile may be missing, or there twice: %v\n", err)
-	return s.each(ctx, p, yield)
+	return s.each(ctx, p, func(k *keycopy.Key) error { return yield(k, false) })
 }
 
 // readCut calls yield for the chosen keys of a new cut. It has not called yield if it returns a noCut.

@@ -25,10 +25,9 @@ func Export(ctx context.Context, from *Source, out io.Writer, p *Progress) error
 		}
 		return err
 	}
-	indexes, err := from.visit(ctx, p, redisfile.Visitor{
-		Key:     func(k *keycopy.Key) error { return write(keycopy.AppendLine(line[:0], k, now())) },
-		Library: func(l keycopy.Library) error { return write(keycopy.AppendLibrary(line[:0], l)) },
-	})
+	indexes, err := from.visit(ctx, p,
+		func(k *keycopy.Key, _ bool) error { return write(keycopy.AppendLine(line[:0], k, now())) },
+		func(l keycopy.Library) error { return write(keycopy.AppendLibrary(line[:0], l)) })
 	for i := 0; err == nil && i < len(indexes.Indexes); i++ {
 		d := indexes.Indexes[i]
 		err = write(keycopy.AppendIndex(line[:0], d, indexes.AliasesOf(d.Name)))
@@ -53,31 +52,32 @@ var errPlainFile = errors.New("an exported RDB file has none, so that older serv
 
 // Export writes the keys and libraries of a source as an RDB file.
 func (r RDB) Export(ctx context.Context, from *Source, out io.Writer, p *Progress) (err error) {
-	w, err := redisfile.NewWriter()
+	w, err := redisfile.NewWriter(out, r.dialect)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, w.Close()) }()
 	var lost lostExpiries
-	w.Dialect = r.dialect
 	if !r.drops {
 		w.Lost = lost.add
 	}
 	v := w.Visitor(ctx)
-	add := v.Key
-	v.Key = func(k *keycopy.Key) error {
+	add := func(k *keycopy.Key, unique bool) error {
 		if k.HasMessages() {
 			p.loseMessages(k.Database, k.Name, errPlainFile)
 		}
-		return add(k)
+		if unique {
+			return w.AddUnique(ctx, k)
+		}
+		return v.Key(k)
 	}
-	indexes, err := from.visit(ctx, p, v)
+	indexes, err := from.visit(ctx, p, add, v.Library)
 	if err != nil {
 		return err
 	}
 	p.omitIndexes(errPlainFile, indexes.Names()...)
 	p.show("writing " + plural(p.Keys, "key"))
-	err = w.Finish(ctx, out, func(k *keycopy.Key) error { return p.refuse(ctx, k.Database, k.Name, k.Refused) })
+	err = w.Finish(ctx, func(k *keycopy.Key) error { return p.refuse(ctx, k.Database, k.Name, k.Refused) })
 	if lost.hashes > 0 {
 		p.lack(&lost)
 	}
@@ -114,16 +114,16 @@ func (l *lostExpiries) Error() string {
 		plural(l.fields, "field"), strings.Join(l.names, ""), more)
 }
 
-// visit passes the keys and libraries that can be copied to v, and the others to p. It returns the indexes that can be copied.
-func (s *Source) visit(ctx context.Context, p *Progress, v redisfile.Visitor) (*catalog.Catalog, error) {
-	err := s.eachAtOnce(ctx, p, func(k *keycopy.Key) error {
+// visit passes the keys and libraries that can be copied to the functions, and the others to p. It returns the indexes that can be copied.
+func (s *Source) visit(ctx context.Context, p *Progress, key exportKey, library func(keycopy.Library) error) (*catalog.Catalog, error) {
+	err := s.eachAtOnce(ctx, p, func(k *keycopy.Key, unique bool) error {
 		if k.Refused != nil {
 			return p.refuse(ctx, k.Database, k.Name, k.Refused)
 		}
 		if k.LostMessages != nil {
 			p.loseMessages(k.Database, k.Name, k.LostMessages)
 		}
-		return v.Key(k)
+		return key(k, unique)
 	})
 	if err != nil {
 		return nil, err
@@ -134,7 +134,7 @@ func (s *Source) visit(ctx context.Context, p *Progress, v redisfile.Visitor) (*
 		return nil, err
 	}
 	for _, l := range libraries {
-		if err := v.Library(l); err != nil {
+		if err := library(l); err != nil {
 			return nil, err
 		}
 		p.Libraries++

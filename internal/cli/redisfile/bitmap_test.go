@@ -59,7 +59,8 @@ func TestABitmapPassesThroughFiles(t *testing.T) {
 	to.writer.Ask = func(ctx context.Context, _ int, commands [][]any) ([]any, error) {
 		return withUsualBound(to)(ctx, commands)
 	}
-	w, err := NewWriter()
+	var compressed, plain bytes.Buffer
+	w, err := NewWriter(&compressed, rdb.Common)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -74,8 +75,7 @@ func TestABitmapPassesThroughFiles(t *testing.T) {
 		size += len(line)
 		return w.Visitor(ctx).Key(parsed)
 	}})
-	var compressed, plain bytes.Buffer
-	err = errors.Join(err, w.Finish(ctx, &compressed, func(k *keycopy.Key) error { return k.Refused }))
+	err = errors.Join(err, w.Finish(ctx, func(k *keycopy.Key) error { return k.Refused }))
 	if err != nil || size > 1<<20 || compressed.Len() > 1<<20 {
 		t.Fatalf("%d bytes of JSON, and %d of RDB: %v", size, compressed.Len(), err)
 	}

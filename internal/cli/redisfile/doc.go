@@ -6,7 +6,7 @@
 //
 // The commands of an append-only file never go to the target, where FLUSHALL or INCR would meet other data. They run in a
 // server of package scratch, and its keys are the result. A Writer collects its keys in such a server, too, because Redis
-// refuses an RDB file that has a key or an element twice.
+// refuses an RDB file that has a key or an element twice. Keys in one part that are known to be unique go straight to the file.
 //
 // Memory holds a part of one collection at a time, or one transaction. Only the Writer holds a whole stream.
 package redisfile

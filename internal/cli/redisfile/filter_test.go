@@ -9,11 +9,13 @@ import (
 	"testing"
 
 	"github.com/quorddb/quord/internal/cli/keycopy"
+	"github.com/quorddb/quord/internal/redis/rdb"
 )
 
 // Redis could not load a file with Quord's own sketches. The file lacks them, and each is named.
 func TestAFileForRedisNamesTheSketchesThatItLacks(t *testing.T) {
-	w, err := NewWriter()
+	var file bytes.Buffer
+	w, err := NewWriter(&file, rdb.Common)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -23,9 +25,8 @@ func TestAFileForRedisNamesTheSketchesThatItLacks(t *testing.T) {
 			t.Fatal(refusal, err)
 		}
 	}
-	var file bytes.Buffer
 	var refused string
-	err = w.Finish(t.Context(), &file, func(k *keycopy.Key) error {
+	err = w.Finish(t.Context(), func(k *keycopy.Key) error {
 		refused += fmt.Sprintln(k.Name, k.Refused)
 		return nil
 	})

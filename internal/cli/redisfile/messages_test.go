@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/quorddb/quord/internal/cli/keycopy"
+	"github.com/quorddb/quord/internal/redis/rdb"
 )
 
 // server is a scratch server in a test.
@@ -88,11 +89,11 @@ func TestALargeStreamKeepsItsMessages(t *testing.T) {
 			t.Errorf("copy %d takes the messages as %v and %v, want %v and %v; lost: %v", i, a, b, first, last, to.lost)
 		}
 	}
-	w, err := NewWriter()
+	w, err := NewWriter(io.Discard, rdb.Common)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(from.each(ctx, w.Visitor(ctx)), w.Finish(ctx, io.Discard, func(k *keycopy.Key) error { return k.Refused }), w.Close()); err != nil {
+	if err := errors.Join(from.each(ctx, w.Visitor(ctx)), w.Finish(ctx, func(k *keycopy.Key) error { return k.Refused }), w.Close()); err != nil {
 		t.Errorf("an RDB file: %v", err)
 	}
 }

@@ -109,9 +109,46 @@ func TestFiles(t *testing.T) {
 	}
 }
 
+// An export of a cut would take several times as long if all its keys went through the temporary store.
+func TestOnlyUniqueKeysInPartsAreStoredFirst(t *testing.T) {
+	var file bytes.Buffer
+	w, err := NewWriter(&file, rdb.Common)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer w.Close()
+	ctx := t.Context()
+	for _, k := range []keycopy.Key{
+		{Name: "string", Type: keycopy.String, Elements: []string{"7"}, ExpiresAt: 4000000000000},
+		{Name: "long", Type: keycopy.List, Elements: []string{"a"}, Partial: true},
+		{Name: "long", Type: keycopy.List, Elements: []string{"b"}, More: true},
+		{Database: 1, Name: "hash", Type: keycopy.Hash, Elements: []string{"f", "v"}},
+		{Name: "list", Type: keycopy.List, Elements: []string{"a", "a"}},
+		{Name: "set", Type: keycopy.Set, Elements: []string{"m"}},
+		{Name: "zset", Type: keycopy.SortedSet, Elements: []string{"m", "1.5"}},
+	} {
+		if err := w.AddUnique(ctx, &k); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var stored []string
+	err = errors.Join(w.keys.writer.Flush(ctx), w.keys.each(ctx, Visitor{Key: func(k *keycopy.Key) error {
+		stored = append(stored, k.Name)
+		return nil
+	}}), w.Finish(ctx, func(k *keycopy.Key) error { return k.Refused }))
+	if err != nil || !slices.Equal(stored, []string{"long"}) {
+		t.Errorf("the temporary store has %q: %v", stored, err)
+	}
+	want := []string{"0 list 0 [a a] <nil>", "0 long 0 [a b] <nil>", "0 set 0 [m] <nil>", "0 string later [7] <nil>", "0 zset 0 [m 1.5] <nil>", "1 hash 0 [f v] <nil>"}
+	if got, err := content(t, file.String()); !slices.Equal(got, want) || err != nil {
+		t.Errorf("%q, %v", got, err)
+	}
+}
+
 // Redis refuses a file that has a key or an element twice, and a scan may return both.
 func TestAFileHasEachKeyOnce(t *testing.T) {
-	w, err := NewWriter()
+	var file bytes.Buffer
+	w, err := NewWriter(&file, rdb.Common)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -124,8 +161,7 @@ func TestAFileHasEachKeyOnce(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	var file bytes.Buffer
-	if err := w.Finish(t.Context(), &file, func(k *keycopy.Key) error { return k.Refused }); err != nil || w.Close() != nil {
+	if err := w.Finish(t.Context(), func(k *keycopy.Key) error { return k.Refused }); err != nil || w.Close() != nil {
 		t.Fatal(err)
 	}
 	if got, err := content(t, file.String()); !slices.Equal(got, []string{"0 k 0 [m] <nil>"}) || err != nil {
@@ -204,7 +240,8 @@ func TestLargeFilters(t *testing.T) {
 		servers[i] = r
 	}
 	from, to := servers[0], servers[1]
-	w, err := NewWriter()
+	var file bytes.Buffer
+	w, err := NewWriter(&file, rdb.Common)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -213,8 +250,7 @@ func TestLargeFilters(t *testing.T) {
 	for i := 0; i < 150 && err == nil; i++ {
 		_, refusal, err = from.do(ctx, 0, "BF.ADD", "f", i)
 	}
-	var file bytes.Buffer
-	if err := errors.Join(refusal, err, from.each(ctx, w.Visitor(ctx)), w.Finish(ctx, &file, func(k *keycopy.Key) error { return k.Refused })); err != nil {
+	if err := errors.Join(refusal, err, from.each(ctx, w.Visitor(ctx)), w.Finish(ctx, func(k *keycopy.Key) error { return k.Refused })); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := new(Dump).readRDB(&file, to.visitor(ctx)); errors.Join(err, to.writer.Flush(ctx)) != nil {
@@ -241,7 +277,8 @@ func TestLargeFilters(t *testing.T) {
 // An RDB file lacks a filter that an import could not read, and has the other keys.
 func TestAHugeFilterIsRefused(t *testing.T) {
 	ctx := t.Context()
-	w, err := NewWriter()
+	var file bytes.Buffer
+	w, err := NewWriter(&file, rdb.Common)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -251,9 +288,8 @@ func TestAHugeFilterIsRefused(t *testing.T) {
 			t.Fatal(refusal, err)
 		}
 	}
-	var file bytes.Buffer
 	var refused []string
-	err = w.Finish(ctx, &file, func(k *keycopy.Key) error {
+	err = w.Finish(ctx, func(k *keycopy.Key) error {
 		refused = append(refused, fmt.Sprintf("%s: %v", k.Name, k.Refused))
 		return nil
 	})

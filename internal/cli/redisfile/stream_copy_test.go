@@ -157,12 +157,12 @@ func (s server) importLines(from keycopy.Reader) {
 // exportFile returns the path of an RDB file with the keys.
 func (s server) exportFile() string {
 	ctx, path := s.t.Context(), filepath.Join(s.t.TempDir(), "dump.rdb")
-	w, err := NewWriter()
+	var file bytes.Buffer
+	w, err := NewWriter(&file, rdb.Common)
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	var file bytes.Buffer
-	err = errors.Join(s.each(ctx, w.Visitor(ctx)), w.Finish(ctx, &file, func(k *keycopy.Key) error { return k.Refused }), w.Close())
+	err = errors.Join(s.each(ctx, w.Visitor(ctx)), w.Finish(ctx, func(k *keycopy.Key) error { return k.Refused }), w.Close())
 	if err = errors.Join(err, os.WriteFile(path, file.Bytes(), 0o600)); err != nil {
 		s.t.Fatal(err)
 	}

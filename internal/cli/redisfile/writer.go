@@ -1,6 +1,7 @@
 package redisfile
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,21 +16,22 @@ import (
 
 // Writer writes an RDB file.
 type Writer struct {
-	// Dialect decides which servers load the file. With rdb.Common, hashes keep their fields but not the expiries of fields. Lost, if
-	// not nil, is then called for each part of a hash that has some.
-	Dialect rdb.Dialect
-	Lost    func(*keycopy.Key)
+	// Lost, if not nil, is called for each part of a hash whose fields lose their expiries.
+	Lost func(*keycopy.Key)
 
+	file      *rdb.FileWriter
+	dialect   rdb.Dialect
 	keys      *replay
 	libraries []keycopy.Library
 	built     built // the large value whose parts are coming, or nil
 	expiring  bool  // the fields of the present hash are written with expiries
 }
 
-// NewWriter returns a writer without keys. The caller must close it.
-func NewWriter() (*Writer, error) {
+// NewWriter returns a writer without keys. The caller must close it. The dialect decides which servers load the file. With rdb.Common,
+// hashes keep their fields but not the expiries of fields.
+func NewWriter(out io.Writer, d rdb.Dialect) (*Writer, error) {
 	keys, err := newReplay()
-	return &Writer{keys: keys}, err
+	return &Writer{file: rdb.NewFileWriter(out, d), dialect: d, keys: keys}, err
 }
 
 // Close removes the temporary files.
@@ -46,12 +48,20 @@ func (w *Writer) Visitor(ctx context.Context) Visitor {
 	}
 }
 
-// Finish writes the file. It calls refused for each key that the file lacks.
-func (w *Writer) Finish(ctx context.Context, out io.Writer, refused func(*keycopy.Key) error) error {
+// AddUnique is like the Key of Visitor for a key that comes only once. A key in one part goes to the file at once, which is much faster.
+func (w *Writer) AddUnique(ctx context.Context, k *keycopy.Key) error {
+	if k.More || k.Partial || k.Build != nil || k.Refused != nil || checkFilter(k) != nil {
+		return w.keys.writer.Write(ctx, k)
+	}
+	return cmp.Or(w.write(ctx, w.file, k), w.file.Err())
+}
+
+// Finish writes the rest of the file. It calls refused for each key that the file lacks.
+func (w *Writer) Finish(ctx context.Context, refused func(*keycopy.Key) error) error {
 	if err := w.keys.writer.Flush(ctx); err != nil {
 		return err
 	}
-	f := rdb.NewFileWriter(out, w.Dialect)
+	f := w.file
 	for _, l := range w.libraries {
 		f.Library([]byte(l.Code))
 	}
@@ -93,16 +103,17 @@ func (w *Writer) endBuilt(f *rdb.FileWriter) {
 	w.built = nil
 }
 
-// collections has the kind of each type of collection, and the command that returns its length.
+// collections has the kind of each type of collection, the command that returns its length, and the number of texts of an element.
 var collections = map[keycopy.Type]struct {
 	kind   rdb.Kind
 	length string
+	texts  int
 }{
-	keycopy.List: {rdb.List, "LLEN"}, keycopy.Set: {rdb.Set, "SCARD"},
-	keycopy.Hash: {rdb.Hash, "HLEN"}, keycopy.SortedSet: {rdb.SortedSet, "ZCARD"},
+	keycopy.List: {rdb.List, "LLEN", 1}, keycopy.Set: {rdb.Set, "SCARD", 1},
+	keycopy.Hash: {rdb.Hash, "HLEN", 2}, keycopy.SortedSet: {rdb.SortedSet, "ZCARD", 2},
 }
 
-// write writes a key of the scratch server, or a part of one.
+// write writes a whole key, or a part of a key of the scratch server.
 func (w *Writer) write(ctx context.Context, f *rdb.FileWriter, k *keycopy.Key) error {
 	if !k.More {
 		w.endBuilt(f)
@@ -112,7 +123,7 @@ func (w *Writer) write(ctx context.Context, f *rdb.FileWriter, k *keycopy.Key) e
 	case k.Type == keycopy.Bitmap:
 		return w.writeBitmap(ctx, f, key, k)
 	case k.Type == keycopy.String:
-		f.Payload(key, rdb.AppendString(nil, []byte(k.Elements[0])))
+		f.String(key, []byte(k.Elements[0]))
 		return nil
 	case k.IsPayload():
 		payload, err := rdb.PlainPayload([]byte(k.Elements[0]), len(k.Elements[0])) // Quord does not compress
@@ -134,13 +145,12 @@ func (w *Writer) write(ctx context.Context, f *rdb.FileWriter, k *keycopy.Key) e
 		}
 		return nil
 	case !k.More:
-		reply, refusal, err := w.keys.do(ctx, k.Database, collections[k.Type].length, k.Name)
-		if err := errors.Join(refusal, err); err != nil {
+		length, err := w.lengthOf(ctx, k)
+		if err != nil {
 			return fmt.Errorf("key %q: %w", k.Name, err)
 		}
-		length, _ := reply.(int64)
 		// The later parts of a large hash may have expiries.
-		w.expiring = k.Type == keycopy.Hash && w.Dialect != rdb.Common && (len(k.FieldExpiresAt) > 0 || int64(len(k.Elements)) < 2*length)
+		w.expiring = k.Type == keycopy.Hash && w.dialect != rdb.Common && (len(k.FieldExpiresAt) > 0 || int64(len(k.Elements)) < 2*length)
 		if w.expiring {
 			f.BeginExpiring(key, length)
 		} else {
@@ -168,4 +178,14 @@ func (w *Writer) write(ctx context.Context, f *rdb.FileWriter, k *keycopy.Key) e
 		f.Score(score)
 	}
 	return nil
+}
+
+// lengthOf returns the number of elements of the collection that begins with k.
+func (w *Writer) lengthOf(ctx context.Context, k *keycopy.Key) (int64, error) {
+	if !k.Partial {
+		return int64(len(k.Elements) / collections[k.Type].texts), nil
+	}
+	reply, refusal, err := w.keys.do(ctx, k.Database, collections[k.Type].length, k.Name)
+	length, _ := reply.(int64)
+	return length, errors.Join(refusal, err)
 }

@@ -75,6 +75,11 @@ func (f *FileWriter) Payload(key Record, payload []byte) {
 	f.write(append(f.appendKey(key, payload[0]), payload[1:len(payload)-footerSize]...))
 }
 
+// String writes a key with a string.
+func (f *FileWriter) String(key Record, value []byte) {
+	f.write(appendText(f.appendKey(key, typeString), value))
+}
+
 // Begin writes the key of a list, set, hash or sorted set. The caller then writes length elements: a Text for each, two
 // for a field, and a Text and a Score for a member of a sorted set.
 func (f *FileWriter) Begin(key Record, length int64) {
