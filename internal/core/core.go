@@ -25,6 +25,7 @@ import (
 	"github.com/quorddb/quord/internal/serving/census"
 	"github.com/quorddb/quord/internal/serving/clocks"
 	"github.com/quorddb/quord/internal/serving/cut"
+	"github.com/quorddb/quord/internal/serving/dryrun"
 	"github.com/quorddb/quord/internal/serving/family"
 	"github.com/quorddb/quord/internal/serving/fetching"
 	"github.com/quorddb/quord/internal/serving/heavy"
@@ -183,6 +184,7 @@ type Core struct {
 	master    masterChoice        // the master that Sentinels name
 	leading   leading.Master      // whether it is to lead
 	heavy     heavy.Writes        // admission control of heavy writes
+	dryRuns   dryrun.Runs         // of writes that may change nothing
 	deferred  deferredReads       // deferred reads of other nodes
 	indexes   *indexing.Service   // the shards of all replicas
 	census    *census.Census      // of the shards of all nodes

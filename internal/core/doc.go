@@ -71,6 +71,8 @@
 //
 //   - a write at the leader: Core.serveWrite (leader.go). Then Group.Write (write.go) proposes it; Applier.Apply (applier.go) executes it when it is
 //     committed.
+//   - a write that may change nothing: Runs.Answer (serving/dryrun, dryrun.go). Then DryRun.Run (replica/statemachine, dry_run.go) evaluates it;
+//     Group.Read (reads.go) confirms the leader.
 //   - a follower's acknowledgement, for a write that wants more replicas than a majority: Core.handleRaft (receive.go). Then Writes.Release
 //     (serving/acks, acks.go) sends the replies that have waited for it.
 //   - a request for several tablets: Coordinator.Take (serving/coordinator, coordinator.go). Then batch.fetch (serving/coordinator, batch.go),

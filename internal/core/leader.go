@@ -98,6 +98,11 @@ func (c *Core) serveWrite(p *tabletState, r *tablet.Request) request.Outcome {
 			return refusal
 		}
 		full = tablet.Fullness{All: all, Keyspaces: c.limit.keeper.Full()}
+		if c.dryRuns.Answer(g, r, full) {
+			c.touch(p)
+			p.usage.countWrites(len(r.Commands))
+			return request.Accepted
+		}
 	}
 	return c.proposeWrite(p, r, full)
 }

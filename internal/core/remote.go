@@ -48,7 +48,7 @@ func (w *remoteWaiter) Ended(o request.Outcome, replies [][]byte) {
 		w.core.out.Add(w.node, false, w.tablet.refusal(w.id, o))
 		return
 	}
-	m := wire.Response{ID: w.id, Outcome: o, Replies: statemachine.AppendReplies(nil, replies)}
+	m := wire.Response{ID: w.id, Outcome: o, Replies: statemachine.AppendReplies(nil, replies), Dry: w.notes.Dry}
 	if g := w.tablet.group; g != nil {
 		m.Epoch, m.Applied = g.Descriptor().Epoch, g.Applied()
 		m.Applied = max(m.Applied, w.notes.Applied)
@@ -142,7 +142,7 @@ func (c *Core) handleRequest(from ident.NodeID, m *wire.Request, fetched bool) {
 	w.commands, w.workBefore = commands, c.Work().Count()
 	r := tablet.Request{
 		Commands: commands, Waiter: w, Known: m.Known, From: from, Ticket: m.ID, Merged: w.merged, Notes: &w.notes, Fetched: true,
-		ID: statemachine.RequestID{Node: asker, Boot: m.Boot, Number: m.Number, Low: m.Low}, Copies: m.Copies,
+		ID: statemachine.RequestID{Node: asker, Boot: m.Boot, Number: m.Number, Low: m.Low}, Copies: m.Copies, First: m.First,
 	}
 	if m.Left > 0 {
 		r.Deadline = c.now.Mono + m.Left

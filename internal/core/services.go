@@ -39,6 +39,7 @@ func (c *Core) startServices() (err error) {
 		Submit: c.submit, Background: c.inBackground, Change: c.Change, Placement: c.placement, Clock: &c.now, Random: c.rand, Long: &c.heavy.Long, Router: c.router,
 	}
 	c.heavy.Node, c.clocks.Node, c.leading.Node, c.master.core, c.surveys = node, node, node, c, surveys.New(node, c.ownReport)
+	c.dryRuns.Node = node
 	if c.ready, err = readiness.New(node, c.surveys, c.store, c.turn.add); err != nil {
 		return err
 	}

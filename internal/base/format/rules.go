@@ -16,6 +16,7 @@ var (
 	BuiltStreams    = define(eight, "RESTORE of a stream builds whole pages, and counts less work.")
 	UserLimits      = define(eight, "`quord users limit` bounds the connections and the work of a user.")
 	MissingKeys     = define(eight, "`quord restore --missing-only` stores a key only if it is absent.")
+	DryRuns         = define(eight, "The leader answers a write that changes nothing like a read, without a log entry.")
 )
 
 // The rules of format 7.

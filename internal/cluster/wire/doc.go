@@ -9,14 +9,15 @@
 //
 //	Raft                tablet, then a Raft message (package tablet)
 //	Request             id, tablet, the slot after its last one, flags (1 byte; bit 0: write, bit 1: forward it, bit 2:
-//	                    forwarded, bit 3: quorum read, bit 4: a write that needs a number of replicas, bit 5: it
+//	                    forwarded, bit 3: quorum read or, since format 8, a write that may have a dry run, bit 4: a write that needs a number of replicas, bit 5: it
 //	                    yields, bit 6: for the coordinator, bit 7, since format 7: it tells its time), the node that the request comes from (16 bytes) if forwarded, the number of replicas that answer a quorum read
 //	                    (1 byte), the number that the write needs (1 byte), the milliseconds that are left of its timeout, boot, number, low, then commands (package
 //	                    tablet)
 //	Response            id, status (1 byte), leader (16 bytes, zero: unknown), epoch, then by status: Done: index of
 //	                    the last applied entry, replies (package tablet); Moved: the slot after the last one of the tablet; otherwise a text.
 //	                    Since format 2, bit 7 of the status Done means that the numbers of keys that a read has found and
-//	                    missed precede the index; bit 6 in addition, that the tablet's time precedes these
+//	                    missed precede the index; bit 6 in addition, that the tablet's time precedes these. Since format 8, bit 5 means that
+//	                    the replies come from a dry run
 //	Ring                a ring message (package ring)
 //	NodeStatus          sent to other nodes about once a second: wall clock in milliseconds (8 bytes, big endian), revision
 //	                    of the registry, numbers of tablets led, held, under-replicated, moving and pending, keys, keys

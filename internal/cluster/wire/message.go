@@ -86,6 +86,8 @@ type Request struct {
 	Yields bool
 	// Boot, Number and Low identify a write for deduplication; see statemachine.RequestID.
 	Boot, Number, Low uint64
+	// First allows a dry run of a write (package dryrun). It must be false before format 8.
+	First bool
 	// Quorum asks any replica to execute a read at the level request.Quorum, with answers of Replicas of them (0: a majority).
 	Quorum   bool
 	Replicas uint8
@@ -104,6 +106,8 @@ const (
 	flagYields
 	flagCoordinated
 	flagLeft
+
+	flagFirst = flagQuorum // for a write
 )
 
 // Response answers a Request. Leader is the leader that the answering node knows; with request.Done, zero means that
@@ -124,6 +128,8 @@ type Response struct {
 	Lookups Lookups
 	// Time is the time of a tablet with keyspaces that are always writable, with request.Done; otherwise 0.
 	Time int64
+	// Dry is set with request.Done if the replies to a write come from a dry run, and not from the log. The request was First.
+	Dry bool
 }
 
 // Lookups counts keys that reads have looked up, and that existed or did not.
@@ -132,10 +138,11 @@ type Lookups struct{ Found, Missed uint64 }
 // Add adds other lookups.
 func (l *Lookups) Add(other Lookups) { l.Found, l.Missed = l.Found+other.Found, l.Missed+other.Missed }
 
-// The statuses of a Response with request.Done and Lookups, and with a Time in addition.
+// The statuses of a Response with request.Done and Lookups, and with a Time in addition. statusDry is added to any status for request.Done.
 const (
 	doneWithLookups = 0x80 | request.Done
 	doneWithTime    = 0x40 | doneWithLookups
+	statusDry       = 0x20
 )
 
 // Ring carries a message of the ring.
@@ -347,6 +354,9 @@ func (m *Request) append(b []byte) []byte {
 	if m.Quorum {
 		flags |= flagQuorum
 	}
+	if m.First {
+		flags |= flagFirst
+	}
 	if m.Copies > 0 {
 		flags |= flagCopies
 	}
@@ -396,7 +406,11 @@ func (m *Response) append(b []byte) []byte {
 		status = doneWithTime
 	}
 	b = binary.AppendUvarint(b, m.ID)
-	b = append(b, byte(status))
+	if m.Dry {
+		b = append(b, byte(status|statusDry))
+	} else {
+		b = append(b, byte(status))
+	}
 	b = append(b, m.Leader[:]...)
 	b = binary.AppendUvarint(b, m.Epoch)
 	switch status {
@@ -557,7 +571,8 @@ func decode(kind Kind, body []byte) (any, error) {
 		if flags&flagForwarded != 0 {
 			q.ForwardedFor = decodeNode(&r)
 		}
-		if q.Quorum = flags&flagQuorum != 0; q.Quorum {
+		q.First = q.Write && flags&flagFirst != 0
+		if q.Quorum = !q.Write && flags&flagQuorum != 0; q.Quorum {
 			q.Replicas = r.Byte()
 		}
 		if flags&flagCopies != 0 {
@@ -570,6 +585,10 @@ func decode(kind Kind, body []byte) (any, error) {
 		m = q
 	case KindResponse:
 		p := &Response{ID: r.Uvarint(), Outcome: request.Outcome(r.Byte()), Leader: decodeNode(&r), Epoch: r.Uvarint()}
+		switch p.Outcome {
+		case request.Done | statusDry, doneWithLookups | statusDry, doneWithTime | statusDry:
+			p.Outcome, p.Dry = p.Outcome&^statusDry, true
+		}
 		switch p.Outcome {
 		case doneWithTime:
 			p.Time = int64(r.Uvarint())

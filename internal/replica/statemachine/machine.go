@@ -110,6 +110,9 @@ type ApplyContext struct {
 	Accepted bool
 	// allowance may be nil. The effect of the entry must not depend on it.
 	allowance *Allowance
+	// dry is nil unless the entry is evaluated in a DryRun. salt then tells the runs before one log index apart.
+	dry  *DryRun
+	salt uint64
 	// Accesses notes the keys that commands use; it may be nil. The effect of the entry must not depend on it.
 	Accesses *eviction.Accesses
 	// Leads is set if this replica counts evictions, hits and misses. The effect of the entry must not depend on it.

@@ -84,6 +84,9 @@ func (v *writeView) notifyOverwrite(key []byte) {
 
 // NextCommand implements eval.View.
 func (v *writeView) NextCommand() {
+	if v.m.dry != nil && v.m.dry.needsLog(v) {
+		v.m.dry.giveUp()
+	}
 	v.view.NextCommand()
 	v.overwrite.valid = false
 }

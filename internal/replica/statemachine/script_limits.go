@@ -137,6 +137,9 @@ func (v *writeView) ScriptLimits() eval.ScriptLimits {
 	if long := v.m.Long; long != nil && long.Running.Progress != nil {
 		l.Interrupt = func() bool { long.Running.Progress(); return false }
 	}
+	if v.m.dry != nil {
+		l.Interrupt = v.m.dry.interrupt(v)
+	}
 	return l
 }
 

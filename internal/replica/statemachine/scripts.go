@@ -63,6 +63,9 @@ func (d *Data) scriptGroup(key []byte) (from, to []byte) {
 
 // NoteScript implements command.View.
 func (v *writeView) NoteScript(name string, work int) {
+	if v.m.dry != nil { // its Allowance bounds the work of all scripts together
+		return
+	}
 	v.m.Long.noteScript(name, work, v.now)
 	v.besidesWork = max(v.besidesWork-work, v.written-v.work-work) // only the changes of a script outlast it
 }

@@ -101,6 +101,13 @@ func (g *Group) apply(l *lane, maxTurn int) (size int, err error) {
 	return size, nil
 }
 
+// prepareApplier sets the fields of the Applier for an entry of a term.
+func prepareApplier(g *Group, term uint64) {
+	g.applier.Notify, g.applier.Lookups = g.wantedEvents(term), g.cfg.Lookups
+	g.applier.Accesses, g.applier.Leads = g.cfg.Accesses.Accesses(), g.leading
+	g.applier.Term = term
+}
+
 // applyNormal applies an entry of the state machine, and notes its result for the waiter.
 func (g *Group) applyNormal(l *lane, raw *pb.Entry, allowance *statemachine.Allowance) error {
 	l.commands.Allowance = allowance
@@ -108,9 +115,7 @@ func (g *Group) applyNormal(l *lane, raw *pb.Entry, allowance *statemachine.Allo
 	if err != nil {
 		return fmt.Errorf("tablet %d: entry %d: %w", g.cfg.Tablet, raw.GetIndex(), err)
 	}
-	g.applier.Notify, g.applier.Lookups = g.wantedEvents(raw.GetTerm()), g.cfg.Lookups
-	g.applier.Accesses, g.applier.Leads = g.cfg.Accesses.Accesses(), g.leading
-	g.applier.Term = raw.GetTerm()
+	prepareApplier(g, raw.GetTerm())
 	r, err := g.applier.ApplyWithin(allowance, raw.GetIndex(), &e, g.OnlyReplica())
 	if err != nil {
 		return fmt.Errorf("tablet %d: entry %d: %w", g.cfg.Tablet, raw.GetIndex(), err)

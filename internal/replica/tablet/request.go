@@ -23,6 +23,10 @@ type Request struct {
 	// ID identifies a write in all its attempts. Copies is that of the request.Request.
 	ID     statemachine.RequestID
 	Copies uint8
+	// First is set for a write if its sender knows of no earlier attempt or write that may still be executed.
+	First bool
+	// seed is that of the write's dry run, or 0.
+	seed uint64
 	// Deadline is when the node of the client stops waiting, on this node's clock, or 0 if that is unknown. Only the coordinator heeds it.
 	Deadline time.Duration
 	// Held is not nil if the write has already waited for a transaction. Commands is then a copy.
@@ -52,4 +56,6 @@ type ReadNotes struct {
 	Found, Missed uint64
 	// Applied is the position of another replica that has given the replies to a quorum read, or 0.
 	Applied uint64
+	// Dry is set if a dry run has answered a write.
+	Dry bool
 }

@@ -46,14 +46,34 @@ type Fullness struct {
 // Write proposes the commands of one write, which it copies. If it returns request.Accepted, the waiter receives the outcome. Otherwise
 // nothing was proposed, and the outcome tells why.
 func (g *Group) Write(now time.Duration, r *Request, full Fullness) request.Outcome {
-	e := statemachine.Entry{Kind: statemachine.Write, ID: r.ID, Time: g.clock.Now(now), Commands: r.Commands, Full: full.All, Publishing: r.Publishing}
+	e := entryOf(g, now, r, full)
+	return g.write(now, &e, r.Waiter)
+}
+
+// entryOf returns the entry for a write, without the fields of completeEntry.
+func entryOf(g *Group, now time.Duration, r *Request, full Fullness) statemachine.Entry {
+	e := statemachine.Entry{Kind: statemachine.Write, ID: r.ID, Time: g.clock.Now(now), Commands: r.Commands, Full: full.All, Publishing: r.Publishing, Seed: r.seed}
 	if g.Format().Has(format.KeyspaceLimits) {
 		e.Keyspaces = full.Keyspaces
 	}
 	if g.Format().Has(format.ScriptInfo) {
 		e.Info = g.cfg.Long.InfoFor(r.Commands)
 	}
-	return g.write(now, &e, r.Waiter)
+	return e
+}
+
+// completeEntry sets the limits of an entry, and its seed unless it has one.
+func completeEntry(g *Group, e *statemachine.Entry) {
+	if e.Seed == 0 {
+		e.Seed = g.cfg.Random.Uint64()
+	}
+	e.MaxValue = uint64(g.cfg.MaxValue)
+	if g.Format().Has(format.ScriptTimeLimit) {
+		e.ScriptLimit = g.cfg.Long.ScriptLimit()
+	}
+	if g.Format().Has(format.CommandMemory) {
+		e.Memory = g.cfg.Long.Memory()
+	}
 }
 
 // write proposes an entry whose kind, id, time and commands are set. It is otherwise like Write.
@@ -84,13 +104,7 @@ func (g *Group) write(now time.Duration, e *statemachine.Entry, w Waiter) reques
 			return request.Damaged // until the learners are removed, or can be used to repair this replica
 		}
 	}
-	e.Seed, e.MaxValue = g.cfg.Random.Uint64(), uint64(g.cfg.MaxValue)
-	if g.Format().Has(format.ScriptTimeLimit) {
-		e.ScriptLimit = g.cfg.Long.ScriptLimit()
-	}
-	if g.Format().Has(format.CommandMemory) {
-		e.Memory = g.cfg.Long.Memory()
-	}
+	completeEntry(g, e)
 	o := g.propose(e)
 	if o != request.Accepted {
 		return o

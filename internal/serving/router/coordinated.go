@@ -37,6 +37,7 @@ func (r *Router) notExecuted(q *pendingRequest) {
 
 // takeNumber gives a write the next number of its tablet, and with it its origin.
 func (q *pendingRequest) takeNumber() {
+	q.low = q.route.sequence.low()
 	if q.number = q.route.sequence.take(); q.req.Named {
 		id := q.router.requestID(q)
 		q.req.Origin = id.Origin(q.route.tablet)

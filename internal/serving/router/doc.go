@@ -33,5 +33,5 @@
 // backlog holds the writes that have not begun; merge joins those of several clients, and reads does so for reads;
 // parting separates the writes that wait for locks or go to the coordinator;
 // aside lets others pass the writes that wait for evictions; progress has those that wait for a busy coordinator;
-// sequence numbers the writes; timeouts has the queue of deadlines; leaderless lets requests give up early.
+// sequence numbers the writes; first tells which may have a dry run; timeouts has the queue of deadlines; leaderless lets requests give up early.
 package router

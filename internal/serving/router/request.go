@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/links"
 	"github.com/quorddb/quord/internal/cluster/wire"
@@ -42,6 +43,7 @@ type pendingRequest struct {
 	route    *route
 	id       uint64 // identifies the request in messages
 	number   uint64 // sequence number of a write
+	low      uint64 // the least Low of its attempts
 	encoded  []byte // the commands, once another node has been asked
 	begun    time.Duration
 	deadline time.Duration // when the request ends at the latest
@@ -152,7 +154,10 @@ func (r *Router) serveHere(q *pendingRequest) request.Outcome {
 
 // attemptHere returns the request as this node's replica takes it.
 func (r *Router) attemptHere(q *pendingRequest) tablet.Request {
-	return tablet.Request{Commands: q.req.Commands, Waiter: q, Known: q.req.Known(), From: r.cfg.Self, ID: r.requestID(q), Copies: q.req.Copies, Deadline: q.deadline}
+	return tablet.Request{
+		Commands: q.req.Commands, Waiter: q, Known: q.req.Known(), From: r.cfg.Self, ID: r.requestID(q), Copies: q.req.Copies, Deadline: q.deadline,
+		First: q.first(),
+	}
 }
 
 // send sends the request to a node.
@@ -173,6 +178,7 @@ func (r *Router) send(q *pendingRequest, to ident.NodeID) {
 	r.out.Add(to, false, &wire.Request{
 		ID: q.id, Tablet: q.route.tablet, Known: q.req.Known(), Write: q.req.Write, Forward: q.forward, Copies: q.req.Copies, Yields: q.yields(),
 		Boot: id.Boot, Number: id.Number, Low: id.Low, Quorum: q.quorum, Replicas: q.req.Level.Replicas, Left: r.timeLeft(q), Commands: q.encoded,
+		First: q.first() && r.tablets.Format().Has(format.DryRuns),
 	})
 }
 
@@ -229,6 +235,9 @@ func (r *Router) HandleResponse(from ident.NodeID, m *wire.Response) {
 	q, ok := r.pending[m.ID]
 	if !ok {
 		return
+	}
+	if m.Dry && q.maybeExecuted {
+		return // the attempt was given up, and its dry run may have seen the effect of the next one
 	}
 	if q.state != remote || q.asked != from {
 		// The response is late: the request has moved on to another node. It is still valid, because the sequence
@@ -400,6 +409,7 @@ func (r *Router) finish(q *pendingRequest, replies [][]byte, f *request.Failure)
 	}
 	if q.req.Write {
 		q.leave()
+		q.noteEnd(f)
 		if f == nil {
 			q.route.backlog.progressAt = r.now
 		}

@@ -31,6 +31,7 @@ type route struct {
 
 	// This node's writes.
 	sequence writeSequence
+	givenUp  uint64 // the highest number of a write that has ended, and may still be executed; otherwise 0
 	backlog  backlog
 }
 

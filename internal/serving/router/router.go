@@ -141,6 +141,7 @@ func (r *Router) Add(t uint32) { r.routes[t] = &route{tablet: t} }
 func (r *Router) Split(from, t uint32) {
 	old := r.routes[from]
 	r.routes[t] = &route{tablet: t, leader: old.leader, replicas: old.replicas, time: old.time, timeAt: old.timeAt, sequence: writeSequence{next: old.sequence.next}}
+	r.routes[t].givenUp = old.givenUp
 }
 
 // At sets the time of the events that follow.
