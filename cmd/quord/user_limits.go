@@ -66,7 +66,7 @@ func (a *app) usersLimit() *cobra.Command {
 		Use:   "limit NAME",
 		Short: "Limit the connections and the work of a user",
 		Long: "Limit what a user takes of each node. 0 ends a limit, and one that is left out stays as it is. Open connections stay open.\n" +
-			"Beyond its work, the user's next pipeline waits, and answers TRYAGAIN after 0.8 s.",
+			"Beyond its work, the user's next pipeline waits. A costly one answers TRYAGAIN after 0.8 s.",
 		Example: "  quord users limit reports --max-clients 100 --max-work 10%\n  quord users limit reports --max-work 0",
 		Args:    args(cobra.ExactArgs(1)),
 	}

@@ -112,10 +112,8 @@ func TestAStandbyGetsUsersAndKeyspaces(t *testing.T) {
 	awaitReply(ctx, t, to.db, "[copier default former local]", "ACL", "USERS")
 	awaitReply(ctx, t, to.db, "limit former maxclients 7 ", "QUORD.USERS", "DUMP")
 	from.do(ctx, t, "QUORD.USERS LIMIT former MAXCLIENTS 0")
-	until(ctx, t, func() bool {
-		return !strings.Contains(to.db.Do(ctx, "QUORD.USERS", "DUMP").Val().(string), "limit former")
-	},
-		func() string { return "the standby keeps a limit that has ended" })
+	ended := func() bool { return !strings.Contains(to.db.Do(ctx, "QUORD.USERS", "DUMP").String(), "limit former") }
+	until(ctx, t, ended, func() string { return "the standby keeps a limit that has ended" })
 	expect(ctx, t, to.Node, 0, `"old:"`, "keyspace", "list", "--json")
 	expect(ctx, t, to.Node, 0, "s behind the cluster ", "status")
 

@@ -49,8 +49,9 @@ func TestLimitsOfAUser(t *testing.T) {
 	limits := admin.UserLimits{MaxClients: 5, MaxWorkMicrosPerSecond: 100}
 
 	reports := poolOf(t, other, "reports", 1)
-	must(t, reports.Eval(ctx, "#!lua flags=no-writes\nlocal n = 0 for i = 1, 2e6 do n = n + i end return 1", []string{"k"}).Err())
-	if err := reports.Get(ctx, "k").Err(); !redis.IsTryAgainError(err) {
+	const costly = "#!lua flags=no-writes\nlocal n = 0 for i = 1, 2e6 do n = n + i end return 1"
+	must(t, reports.Eval(ctx, costly, []string{"k"}).Err())
+	if err := reports.Eval(ctx, costly, []string{"k"}).Err(); !redis.IsTryAgainError(err) {
 		t.Errorf("after a costly script: %v", err)
 	}
 	if u := loadOf(ctx, t, c, leader, "reports"); u.Limits != limits || u.Connections != 1 || u.Refused != 1 || u.WorkMicrosPerSecond == 0 || u.HeldMicrosPerSecond == 0 {

@@ -8,6 +8,10 @@
 // cheap ones side by side. A kind that turns costly at once can overdraw the bucket with many connections, but the user then waits
 // for as long as the debt takes.
 //
+// One costly script can leave a user in debt for longer than its clients wait. Its workers must still acknowledge the jobs that they have
+// taken, and that of Celery ends at the first error. So a cheap pipeline may overdraw the bucket when it can wait no longer. A second
+// bucket, the overdraft, bounds that to half of the share. The first one is charged too, so the user gains no work in the long run.
+//
 // The package is pure: the callers pass the time. Any goroutine may use a Limiter, which calls Turn.Wake under its lock.
 package quota
 
@@ -25,27 +29,37 @@ const (
 	maxDebt = 10 * time.Minute
 	// firstGuess is the time whose share a pipeline of a new kind pays in advance. Two of them can begin at once.
 	firstGuess = burst * 6 / 10
+	// lastGuess takes the place of firstGuess for an overdraft. Three pipelines of new kinds can overdraw at once.
+	lastGuess = burst / 8
+	// Work counts overdraftPrice times in the overdraft, which has to hold overdraftNeed times the work. The rest is for cheaper pipelines.
+	overdraftPrice, overdraftNeed = 2, 3
 	// Never is the time of an event for which a Turn is woken.
 	Never = time.Duration(math.MaxInt64)
 )
 
-// Kind groups the pipelines that probably cost the same, such as those that begin with one script.
-type Kind uint8
+// Kind groups the pipelines that probably cost the same, such as those that begin with one script. The caller bounds their number.
+type Kind uint64
+
+// bucket is counted in the time that it takes to fill: it is, or was, empty at this time.
+type bucket time.Duration
+
+const full = bucket(-Never)
+
+func (b bucket) hasCredit(now time.Duration) bool { return time.Duration(b) <= now }
+
+// take takes what the bucket regains in some time. A negative time gives it back.
+func (b *bucket) take(d, now time.Duration) {
+	*b = bucket(min(max(time.Duration(*b), now-burst)+d, now+maxDebt))
+}
 
 // Limiter holds the budget of a user. The zero value has no limit.
 type Limiter struct {
-	mu sync.Mutex
-	// The bucket is counted in the time that it takes to fill: it is, or was, empty at emptyAt.
-	share   float64 // of one processor
-	emptyAt time.Duration
-	queue   list.List // of *Turn
-	costs   *[math.MaxUint8 + 1]cost
-}
-
-// cost is the work of the recent pipelines of a kind. It rises at once, and falls by an eighth with each cheaper pipeline.
-type cost struct {
-	known bool
-	work  time.Duration
+	mu                sync.Mutex
+	share             float64 // of one processor
+	budget, overdraft bucket
+	queue             list.List // of *Turn
+	// costs has the work of the recent pipelines of each kind. It rises at once, and falls by an eighth with each cheaper pipeline.
+	costs map[Kind]time.Duration
 }
 
 // Turn is the claim of one pipeline. It can be used again after End or Withdraw.
@@ -54,9 +68,10 @@ type Turn struct {
 	Wake func()
 
 	// These are guarded by Limiter.mu.
-	kind    Kind
-	waiting *list.Element
-	paid    time.Duration // in advance, as the time in which the bucket regains it
+	kind      Kind
+	waiting   *list.Element
+	paid      time.Duration // in advance, as the time in which the bucket regains it
+	overdraws bool
 }
 
 // SetShare sets the limit, as a share of one processor; 0 ends it. Another share begins with a full bucket.
@@ -66,9 +81,7 @@ func (l *Limiter) SetShare(share float64) {
 	if share == l.share {
 		return
 	}
-	if l.share, l.emptyAt = share, -Never; l.costs == nil {
-		l.costs = new([math.MaxUint8 + 1]cost)
-	}
+	l.share, l.budget, l.overdraft, l.costs = share, full, full, map[Kind]time.Duration{}
 	l.wakeFirst()
 }
 
@@ -100,9 +113,27 @@ func (l *Limiter) poll(t *Turn, now time.Duration) (granted bool, next time.Dura
 	case nil:
 		return true, now
 	case l.queue.Front():
-		return false, l.emptyAt
+		return false, time.Duration(l.budget)
 	}
 	return false, Never
+}
+
+// Overdraw is the last Poll of a turn that can wait no longer. It also grants a turn without credit, if the overdraft has room for it.
+func (l *Limiter) Overdraw(t *Turn, now time.Duration) (granted bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if t.waiting == nil {
+		return true
+	}
+	cost := l.costOf(t.kind, lastGuess)
+	if need := overdraftNeed * cost; need > burst || !l.overdraft.hasCredit(now-need) {
+		return false
+	}
+	l.dequeue(t)
+	t.paid, t.overdraws = cost, true
+	l.budget.take(cost, now)
+	l.overdraft.take(overdraftPrice*cost, now)
+	return true
 }
 
 // End settles a granted turn whose pipeline was so much work.
@@ -110,8 +141,8 @@ func (l *Limiter) End(t *Turn, work, now time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.share > 0 {
-		c := &l.costs[t.kind]
-		c.known, c.work = true, max(work, c.work-c.work/8)
+		before := l.costs[t.kind]
+		l.costs[t.kind] = max(work, before-before/8)
 	}
 	l.settle(t, work, now)
 }
@@ -122,8 +153,12 @@ func (l *Limiter) Withdraw(t *Turn, now time.Duration) {
 	defer l.mu.Unlock()
 	if t.waiting == nil {
 		l.settle(t, 0, now)
-		return
+	} else {
+		l.dequeue(t)
 	}
+}
+
+func (l *Limiter) dequeue(t *Turn) {
 	first := t.waiting == l.queue.Front()
 	l.queue.Remove(t.waiting)
 	if t.waiting = nil; first {
@@ -135,10 +170,10 @@ func (l *Limiter) Withdraw(t *Turn, now time.Duration) {
 func (l *Limiter) Charge(work, now time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.take(l.timeFor(work), now)
+	l.budget.take(l.timeFor(work), now)
 }
 
-func (l *Limiter) hasCredit(now time.Duration) bool { return l.share == 0 || l.emptyAt <= now }
+func (l *Limiter) hasCredit(now time.Duration) bool { return l.share == 0 || l.budget.hasCredit(now) }
 
 // timeFor returns the time in which the bucket regains some work.
 func (l *Limiter) timeFor(work time.Duration) time.Duration {
@@ -148,27 +183,26 @@ func (l *Limiter) timeFor(work time.Duration) time.Duration {
 	return time.Duration(min(float64(work)/l.share, float64(maxDebt)))
 }
 
-// take takes what the bucket regains in some time. A negative time gives it back.
-func (l *Limiter) take(d, now time.Duration) {
-	l.emptyAt = min(max(l.emptyAt, now-burst)+d, now+maxDebt)
+// costOf returns the time in which the bucket regains the work of a kind, or a guess if the kind is new.
+func (l *Limiter) costOf(kind Kind, guess time.Duration) time.Duration {
+	if work, known := l.costs[kind]; known || l.share == 0 {
+		return l.timeFor(work)
+	}
+	return guess
 }
 
 func (l *Limiter) grant(t *Turn, now time.Duration) {
-	t.paid = 0
-	if l.share == 0 {
-		return
-	}
-	t.paid = firstGuess
-	if c := l.costs[t.kind]; c.known {
-		t.paid = l.timeFor(c.work)
-	}
-	l.take(t.paid, now)
+	t.paid = l.costOf(t.kind, firstGuess)
+	l.budget.take(t.paid, now)
 }
 
 func (l *Limiter) settle(t *Turn, work, now time.Duration) {
 	owed := l.timeFor(work) - t.paid
-	t.paid = 0
-	l.take(owed, now)
+	l.budget.take(owed, now)
+	if t.overdraws {
+		l.overdraft.take(overdraftPrice*owed, now)
+	}
+	t.paid, t.overdraws = 0, false
 	if l.admit(now) || owed < 0 {
 		l.wakeFirst()
 	}

@@ -13,10 +13,11 @@ type client struct {
 	turn       Turn
 	kind       Kind
 	work, took time.Duration
+	varies     bool // each pipeline is of a new kind
 
 	asked, running, woken bool
 	since, next           time.Duration
-	done                  int
+	refused               int
 }
 
 // run lets the clients use a limiter for some time. A client polls only when it is woken, or at the time that it was told. run returns
@@ -33,17 +34,22 @@ func run(l *Limiter, from, until time.Duration, clients ...*client) (work, peak 
 			switch {
 			case c.running && now >= c.next:
 				l.End(&c.turn, c.work, now)
-				c.asked, c.running, c.done, work, underWay = false, false, c.done+1, work+c.work, underWay-c.work
+				c.asked, c.running, work, underWay = false, false, work+c.work, underWay-c.work
 			case c.running:
 			case !c.asked:
 				c.asked, c.since = true, now
+				if c.varies {
+					c.kind += 1 << 32
+				}
 				granted, c.next = l.Ask(&c.turn, c.kind, now)
 			case c.woken || now >= c.next:
 				c.woken = false
 				granted, c.next = l.Poll(&c.turn, now)
 			case now-c.since > patience:
-				l.Withdraw(&c.turn, now)
-				c.asked = false
+				if granted = l.Overdraw(&c.turn, now); !granted {
+					l.Withdraw(&c.turn, now)
+					c.asked, c.refused = false, c.refused+1
+				}
 			}
 			if granted {
 				c.running, c.next, underWay = true, now+c.took, underWay+c.work
@@ -61,6 +67,13 @@ func clientsOf(n int, kind Kind, work, took time.Duration) (all []*client) {
 	return all
 }
 
+func varying(clients []*client) []*client {
+	for i, c := range clients {
+		c.kind, c.varies = Kind(i), true
+	}
+	return clients
+}
+
 func limiterOf(share float64) *Limiter {
 	l := &Limiter{}
 	l.SetShare(share)
@@ -71,10 +84,11 @@ func limiterOf(share float64) *Limiter {
 func TestWorkStaysWithinTheShare(t *testing.T) {
 	const minute = time.Minute
 	for name, clients := range map[string][]*client{
-		"one connection":    clientsOf(1, 1, 300*ms, 300*ms),
-		"forty connections": clientsOf(40, 1, 300*ms, 300*ms),
-		"short scripts":     clientsOf(40, 1, 2*ms, 3*ms),
-		"among cheap ones":  append(clientsOf(20, 2, 2*time.Microsecond, ms), clientsOf(20, 1, 300*ms, 300*ms)...),
+		"one connection":      clientsOf(1, 1, 300*ms, 300*ms),
+		"forty connections":   clientsOf(40, 1, 300*ms, 300*ms),
+		"short scripts":       clientsOf(40, 1, 2*ms, 3*ms),
+		"among middling ones": append(clientsOf(2, 2, 2*time.Microsecond, ms), clientsOf(40, 1, 20*ms, 20*ms)...),
+		"among cheap ones":    append(clientsOf(20, 2, 2*time.Microsecond, ms), clientsOf(20, 1, 300*ms, 300*ms)...),
 	} {
 		l := limiterOf(0.1)
 		first, firstPeak := run(l, 0, 10*time.Second, clients...)
@@ -85,6 +99,19 @@ func TestWorkStaysWithinTheShare(t *testing.T) {
 		if firstPeak > 900*ms || peak > 301*ms {
 			t.Errorf("%s: %v of work was under way at first, and %v later", name, firstPeak, peak)
 		}
+		for _, c := range clients {
+			if c.work < ms && c.refused > 0 {
+				t.Fatalf("%s: %d cheap pipelines of a connection were refused", name, c.refused)
+			}
+		}
+	}
+}
+
+// A program that puts its arguments into the text of its scripts gets no more work than others.
+func TestNewKindsStayWithinTheShare(t *testing.T) {
+	l, clients := limiterOf(0.1), varying(clientsOf(40, 1, 300*ms, 300*ms))
+	if work, _ := run(l, 0, time.Minute, clients...); work > 7800*ms {
+		t.Errorf("the user has got %v of a minute", work)
 	}
 }
 

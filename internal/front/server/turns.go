@@ -71,6 +71,7 @@ func (c *session) awaitTurn(b *batch, k *call, args [][]byte) (*call, bool) {
 	if t.Wake == nil {
 		t.Wake = c.task.Wake
 	}
+	t.left = time.Duration(c.rights.now().Limits.Work) * oneTurn / (time.Second / time.Microsecond)
 	var err error
 	if granted, _ := limiter.Ask(&t.Turn, c.kindOf(k.entry, args), b.Now()); !granted {
 		k = c.finishBeforeExec(b)
@@ -79,7 +80,7 @@ func (c *session) awaitTurn(b *batch, k *call, args [][]byte) (*call, bool) {
 	switch {
 	case err == nil:
 		t.limiter, t.prepaid, t.before = limiter, true, c.counts()
-		t.left = time.Duration(c.rights.now().Limits.Work) * oneTurn / (time.Second / time.Microsecond)
+		t.before.Bytes -= int64(c.transaction.size - c.transaction.watchedBytes) // its commands may have come in earlier batches
 		return k, true
 	case errors.Is(err, blocking.ErrTimeout):
 		b.inline = c.appendTimeout(b.inline)
@@ -110,9 +111,14 @@ func (c *session) waitForTurn(b *batch, limiter *quota.Limiter, longest time.Dur
 	for now := begun; ; {
 		granted, next := limiter.Poll(&c.turn.Turn, now)
 		left := longest - (now - begun)
-		if err = c.interruption(); err == nil && c.quit {
+		switch err = c.interruption(); {
+		case err != nil:
+		case c.quit:
 			err = fanout.ErrGone
-		} else if err == nil && !granted && longest > 0 && left <= 0 {
+		case granted || longest == 0 || left > 0:
+		case !blocks && limiter.Overdraw(&c.turn.Turn, now): // a worker takes no further job
+			granted, c.turn.left = true, 0
+		default:
 			err = late
 		}
 		if granted || err != nil {
@@ -130,6 +136,7 @@ func (c *session) waitForTurn(b *batch, limiter *quota.Limiter, longest time.Dur
 	}
 	if err != nil {
 		limiter.Withdraw(&c.turn.Turn, b.Now())
+		c.turn.left = 0
 	} else if blocks {
 		c.turn.waited = b.Now() - begun
 	}
@@ -163,13 +170,12 @@ func (t *turn) shorten(timeout time.Duration) time.Duration {
 
 var kindSeed = maphash.MakeSeed()
 
-// kindOf returns the kind of a pipeline that begins with a command. Each script is a kind of its own.
+// kindOf returns the kind of a pipeline that begins with a command. The scripts are spread over 256 kinds.
 func (c *session) kindOf(e *entry, args [][]byte) quota.Kind {
-	sum := maphash.String(kindSeed, e.name)
+	kind := quota.Kind(maphash.String(kindSeed, e.name))
 	if e.spec.IsScript() {
-		sum ^= maphash.Bytes(kindSeed, args[1])
+		kind += quota.Kind(maphash.Bytes(kindSeed, args[1]) % 256)
 	}
-	kind := quota.Kind(sum)
 	if queue := c.transaction.queue; e.name == "exec" && len(queue) > 0 {
 		kind += c.kindOf(queue[0].entry, queue[0].args)
 	}

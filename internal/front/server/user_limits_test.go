@@ -37,7 +37,7 @@ func withLimits(t *testing.T, limits string, test func(s *testServer, admin *cli
 	})
 }
 
-// overdraw makes a user with 0.01% wait for some seconds. A byte counts like a nanosecond of work.
+// overdraw makes a user with 0.01% wait for some seconds. A byte counts like a nanosecond of work, so SET becomes a costly command.
 func (c *client) overdraw(seconds int) {
 	c.t.Helper()
 	c.want(`"OK"`, "SET", "large", strings.Repeat("x", (seconds+1)*100_000))
@@ -74,7 +74,7 @@ func TestWorkBeyondTheLimitWaits(t *testing.T) {
 		if waited := time.Since(begun); waited != 0 {
 			t.Errorf("commands that are never held back have waited %v", waited)
 		}
-		u.sendAll("INCR n", "PING", "GET n", "PUBLISH news 1", "MULTI", "INCR n", "EXEC")
+		u.sendAll("SET n 5", "PING", "GET n", "PUBLISH news 1", "MULTI", "INCR n", "EXEC")
 		u.wantReplies(heldBack, `"PONG"`, heldBack, heldBack, `"OK"`, `"QUEUED"`, heldBack)
 		if waited := time.Since(begun); waited < maxTurnWait || waited >= time.Second {
 			t.Errorf("the pipeline has waited %v", waited)
@@ -82,8 +82,11 @@ func TestWorkBeyondTheLimitWaits(t *testing.T) {
 		if got := s.figuresOf("u"); got.Connections != 2 || got.Total.Refused != 4 || got.Total.Held.Round(time.Millisecond) != maxTurnWait || got.Total.Bytes < 400_000 {
 			t.Errorf("the figures are %+v", got)
 		}
-		time.Sleep(1700 * time.Millisecond)
-		u.want("(integer) 1", "INCR", "n") // after a wait
+		u.want("(integer) 1", "INCR", "n") // a cheap command runs at the end of its wait
+		if waited := time.Since(begun); waited < 2*maxTurnWait {
+			t.Errorf("two pipelines have waited %v", waited)
+		}
+		time.Sleep(time.Second)
 
 		u.overdraw(60)
 		u.sendAll("INCR n")
@@ -99,8 +102,10 @@ func TestATransactionWaitsAtExec(t *testing.T) {
 		u := login()
 		u.want(`"OK"`, "WATCH", "a")
 		u.want(`"OK"`, "MULTI")
-		u.want(`"QUEUED"`, "INCR", "a")
-		login().overdraw(1)
+		u.want(`"QUEUED"`, "SET", "a", "1")
+		other := login()
+		other.sendAll("MULTI", "SET large "+strings.Repeat("x", 200_000), "EXEC")
+		other.wantReplies(`"OK"`, `"QUEUED"`, `["OK"]`)
 		u.want(`"QUEUED"`, "INCR", "b")
 		u.wantPrefix("(error) "+heldBack, "EXEC")
 		u.wantPrefix("(error) ERR EXEC without MULTI", "EXEC")
@@ -109,8 +114,8 @@ func TestATransactionWaitsAtExec(t *testing.T) {
 
 		time.Sleep(time.Minute)
 		u.overdraw(1)
-		u.sendAll("WATCH a", "MULTI", "INCR a", "EXEC") // the budget returns right after the WATCH has failed
-		u.wantReplies(heldBack, `"OK"`, `"QUEUED"`, heldBack)
+		u.sendAll("SET b 2", "WATCH a", "MULTI", "INCR a", "EXEC") // the budget returns soon after the SET has failed
+		u.wantReplies(heldBack, heldBack, `"OK"`, `"QUEUED"`, heldBack)
 		admin.want(`"1"`, "GET", "a")
 	})
 }
