@@ -45,7 +45,7 @@ func (r *restoring) askIndexes(ctx context.Context) (present *catalog.Catalog, e
 	return present, nil
 }
 
-// spareIndexes takes those indexes out of the content whose name or alias the cluster uses already.
+// spareIndexes removes an index from the content if the cluster already uses its name, or one of its aliases.
 func (r *restoring) spareIndexes(ctx context.Context, c *Content) error {
 	if c.Indexes == 0 {
 		return nil

@@ -152,13 +152,26 @@ func (r *restoring) checkLimits(ctx context.Context, c *Content, others int64) e
 			err = errors.Join(err, fmt.Errorf("%s, so it would evict keys: raise the limit, or give the restore up", over))
 		}
 	}
-	caches := slices.DeleteFunc(limited, func(k admin.Keyspace) bool { return !evicts(k.Limit.MaxMemory, k.Limit.Policy) })
-	if err != nil || r.Only.All() || !r.evicts && len(caches) == 0 {
+	if err != nil || r.Only.All() {
 		return err
 	}
+	caches, wholeIsFull := slices.DeleteFunc(limited, func(k admin.Keyspace) bool { return !c.mayHaveFilled(k.Limit) }), r.evicts
+	if r.evicts {
+		whole, _, unknown := Limits(ctx, r.cluster, true)
+		wholeIsFull = unknown != nil || c.mayHaveFilled(&whole)
+	}
+	if !wholeIsFull && len(caches) == 0 {
+		return nil
+	}
 	return r.checkPresence(ctx, func(key parts.Key) bool {
-		return r.evicts || slices.ContainsFunc(caches, func(k admin.Keyspace) bool { return contains(k, key) })
+		return wholeIsFull || slices.ContainsFunc(caches, func(k admin.Keyspace) bool { return contains(k, key) })
 	})
+}
+
+// mayHaveFilled reports whether a limit may have evicted keys of the content. Evictions end near the limit. Far below it, a restored key that
+// is absent was deleted by a program, which is no failure of the restore.
+func (c *Content) mayHaveFilled(l *admin.Limit) bool {
+	return evicts(l.MaxMemory, l.Policy) && (l.Counted < 100 || l.Bytes+c.largestKey > l.MaxMemory/2)
 }
 
 // checkPresence returns an error if the cluster lacks a restored key that it may have evicted.

@@ -39,7 +39,7 @@ func placed(s selection.Keys, k parts.Key) (_ parts.Key, chosen bool) {
 	return k, true
 }
 
-// markOf returns what follows the name of the backup in that of a restore. A restore continues only one with the same name.
+// markOf returns the part of a restore's name that tells its selection. A restore continues only one with the same name.
 func markOf(s selection.Keys) string {
 	if s.All() {
 		return ""

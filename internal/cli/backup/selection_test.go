@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/cli/bucket"
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/selection"
@@ -116,5 +117,23 @@ func TestARestoreContinuesWithOtherFlags(t *testing.T) {
 	}
 	if got := newTarget(t).try(missing); !strings.Contains(got, "--missing-only needs") {
 		t.Errorf("in an older format: %s", got)
+	}
+}
+
+// Programs delete keys while a restore runs. Only near a limit can that be an eviction, for which the restore fails.
+func TestADeletedKeyIsNoEviction(t *testing.T) {
+	short.Skip(t, short.RealTime)
+	for bytes, want := range map[int64]string{4000: "2 stored", 9000: "has evicted 1 of the restored keys"} {
+		t.Run(want, func(t *testing.T) {
+			t.Parallel()
+			c := newTarget(t)
+			c.locked(func() {
+				c.maxMemory, c.bytes = "10000", bytes
+				c.before["QUORD.STORE a2"] = func() { c.locked(func() { delete(c.keys, "a1") }) }
+			})
+			if got := c.try(RestoreOptions{Only: keysOf("a")}); !strings.Contains(got, want) {
+				t.Errorf("with %d bytes of data: %s", bytes, got)
+			}
+		})
 	}
 }

@@ -33,6 +33,8 @@ type fakeTarget struct {
 	refused    string            // a key that cannot be stored
 	before     map[string]func() // each runs once, before the first command with that beginning
 	format     format.Number
+	maxMemory  string
+	bytes      int64 // of its data
 	indexes    *catalog.Catalog
 	uncertain  string // a change of the indexes that is executed, but gets an error
 }
@@ -41,7 +43,7 @@ func newTarget(t *testing.T) *fakeTarget {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	c := &fakeTarget{t: t, addr: l.Addr().String(), place: t.TempDir(), keys: map[string]bool{}, before: map[string]func(){}}
-	c.format, c.indexes = format.Attempts.Since, catalog.Empty
+	c.format, c.indexes, c.maxMemory = format.Attempts.Since, catalog.Empty, "0"
 	must(t, writeFiles(newBackup(bucket.Dir(c.place), 0, ownCluster), nil,
 		listPart("a1", 0, true, "x"), listPart("a2", 0, true, "x"), listPart("b1", 0, true, "x"), listPart("b2", 0, true, "x")))
 	var server sync.WaitGroup
@@ -104,10 +106,10 @@ func (c *fakeTarget) answer(s *session, words []string) string {
 		return "%0\r\n"
 	case "QUORD.STATUS":
 		var status admin.Status
-		status.Upgrade.Format, status.Backups.Restore = int(c.format), c.unfinished
+		status.Upgrade.Format, status.Backups.Restore, status.Tablets.Bytes = int(c.format), c.unfinished, c.bytes
 		return mapReply(status)
 	case "CONFIG":
-		return mapReply(map[string]string{"proto-max-bulk-len": "1048576", "maxmemory": "0"})
+		return mapReply(map[string]string{"proto-max-bulk-len": "1048576", "maxmemory": c.maxMemory, "maxmemory-policy": "allkeys-lru"})
 	case "SELECT":
 		s.database = words[1]
 	case "DBSIZE":

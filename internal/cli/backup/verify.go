@@ -21,7 +21,7 @@ type Content struct {
 	Examples                          []parts.Key
 
 	only      selection.Keys
-	databases map[uint8]bool // those of the backup whose keys go to only.IntoDatabase
+	databases map[uint8]bool // the databases of the chosen keys, if these get another one
 	now       int64
 	expired   int64 // those of Keys that have expired since the backup
 	dead      int64 // those that had expired before
@@ -35,6 +35,8 @@ type Content struct {
 	// maxValue is the lowest --max-value with which a node takes all commands of a restore. largest names the cause.
 	maxValue int
 	largest  string
+	// largestKey and latestKey are the parts of size that belong to one key.
+	largestKey, latestKey int64
 	// longestPart is the size of the longest part with the name of its key, which longestKey describes.
 	longestPart int
 	longestKey  string
@@ -176,7 +178,11 @@ func (c *Content) addKey(item parts.Item) error {
 
 // addChosen notes a part that a restore would store.
 func (c *Content) addChosen(k parts.Key, h parts.Head) {
-	c.size += storedSize(k)
+	if h.Number == 0 {
+		c.latestKey = 0
+	}
+	c.size, c.latestKey = c.size+storedSize(k), c.latestKey+storedSize(k)
+	c.largestKey = max(c.largestKey, c.latestKey)
 	if n := maxValueFor(k); n > c.maxValue {
 		c.maxValue, c.largest = n, describe(k)
 	}

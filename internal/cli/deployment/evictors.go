@@ -47,7 +47,7 @@ func (d *Deployment) Caches(ctx context.Context, m Master) (caches []admin.Keysp
 	return caches, unlisted == nil && !evicts(memory["maxmemory_policy"])
 }
 
-// withMaps returns a client of a master whose replies may be maps.
+// withMaps returns a client of a master that speaks RESP3, and so can read maps.
 func (d *Deployment) withMaps(m Master) *client.Client {
 	login := m.Login
 	login.Protocol, login.Greetings = 3, d.login.Greetings
