@@ -147,7 +147,7 @@ func (c *Config) setDefaults() {
 // pebbleOptions returns the options for Pebble. Its events go to s.
 func (c *Config) pebbleOptions(s *Store) *pebble.Options {
 	o := &pebble.Options{
-		FS:                          givingUpFS{s.timedFS, s},
+		FS:                          blockFS{givingUpFS{s.timedFS, s}, s},
 		DisableWAL:                  true,
 		DisableConsistencyCheck:     true, // see adoptDataFiles
 		Cache:                       s.blocks,
@@ -172,7 +172,7 @@ func (c *Config) pebbleOptions(s *Store) *pebble.Options {
 	o.Experimental.SpanPolicyFunc = s.spanPolicy
 	o.Experimental.DisableIngestAsFlushable = func() bool { return true } // that would need the write-ahead log
 	// Keep Snappy, Pebble's default. MinLZ saves little, and without cgo, zstd opens a decoder for each block.
-	o.Levels[0].BlockSize = 4 << 10
+	o.Levels[0].BlockSize = blockBytes
 	o.Levels[0].IndexBlockSize = 256 << 10
 	o.Levels[0].FilterPolicy = bloom.FilterPolicy(tableFilterBits) // most keys are in the last level, so it needs a filter too
 	return o

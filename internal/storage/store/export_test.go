@@ -5,6 +5,7 @@ import (
 	"errors"
 	"flag"
 	"math"
+	"runtime"
 	"slices"
 	"testing"
 
@@ -129,3 +130,12 @@ func (s *Store) EndBusyTime() { s.space.givingUp.busyAt.Store(nil) }
 
 // JournalLimit returns the size of the journal that triggers a checkpoint.
 func (s *Store) JournalLimit() int64 { return s.journalBytes() }
+
+// FreeBlocks waits for the eviction that is under way, and returns the free bytes of the cache of blocks.
+func (s *Store) FreeBlocks() int64 {
+	for s.blockRoom.freeing.Load() {
+		runtime.Gosched()
+	}
+	tables := s.db.Metrics().MemTable
+	return s.blocks.MaxSize() - int64(tables.Size+tables.ZombieSize) - s.blocks.Size()
+}
