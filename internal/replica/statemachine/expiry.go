@@ -65,6 +65,9 @@ func (d *Data) FindExpired(r *ReadContext, s *ExpirySchedule, limit int) (KeyLis
 	if err == nil {
 		err = f.searchSlots()
 	}
+	if len(s.taken) == 0 {
+		s.taken = nil
+	}
 	if f.found > f.early {
 		s.onlyEarlyAt = 0
 	} else if f.found > 0 {
@@ -119,20 +122,21 @@ func (f *expirySearch) returnTaken() error {
 			returned++
 		}
 	}
-	s.taken, s.stalled = nil, returned > 0 && returned == len(s.taken)
+	clear(s.taken)
+	s.taken, s.stalled = s.taken[:0], returned > 0 && returned == len(s.taken)
 	return nil
 }
 
 // takeQueued collects the keys of the due entries in the queue. Entries that are gone count for the limit too, because each costs a read.
 func (f *expirySearch) takeQueued() error {
 	s, size := f.s, 0
-	var entries []due.Entry
+	entries := s.taken // it is empty
 	for n := s.queueShare(f.r.Time, f.limit); n > 0 && s.queue.Next() <= f.r.Time && size < maxListedBytes; n-- {
 		if e := s.queue.Pop(); !s.isLeftToSearch(e) {
 			entries, size = append(entries, e), size+len(e.Key)
 		}
 	}
-	s.taken = make([]due.Entry, 0, len(entries))
+	s.taken = entries[:0] // the valid ones move forward
 	for i, e := range entries {
 		f.prefetch(entries, i)
 		if err := f.takeValid(e); err != nil {

@@ -41,6 +41,8 @@ const (
 	noExpiry      = due.Never
 	// queueHorizon is how many milliseconds before its time an entry may enter the queue.
 	queueHorizon = 60_000
+	// maxSuspended is the number of entries that SuspendQueue reads, so that it is quick. The slots of later ones get a time that is too early.
+	maxSuspended = 1 << 16
 )
 
 // UseBudget gives the queue its memory. Without a call, searches find all entries.
@@ -92,8 +94,16 @@ func (s *ExpirySchedule) Clear() {
 // keys expire first, and has no entries of deleted keys.
 func (s *ExpirySchedule) SuspendQueue(now int64) {
 	s.suspendedUntil = now + queueHorizon
-	for s.queue.Next() != due.Never {
+	for n := 0; n < maxSuspended && s.queue.Next() != due.Never; n++ {
 		s.leaveToSearch(s.queue.Pop())
+	}
+	if rest := s.queue.Next(); rest != due.Never {
+		for i, latest := range s.queued {
+			if latest >= rest {
+				s.leaveToSearch(due.Entry{At: rest, Slot: s.first + uint16(i)})
+			}
+		}
+		s.queue.Clear()
 	}
 	for _, e := range s.taken {
 		s.leaveToSearch(e)

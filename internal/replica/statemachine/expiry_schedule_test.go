@@ -193,3 +193,21 @@ func TestQueuedKeysMakeRoom(t *testing.T) {
 		t.Errorf("the eviction passes a queued key, and finds %v", keys)
 	}
 }
+
+// A long queue is suspended without a look at each entry. The later ones must expire all the same.
+func TestALongQueueIsSuspendedWhole(t *testing.T) {
+	p := newPart(t)
+	p.dueKeys.Bytes = 16 << 20
+	p.sweep(t, someTime)
+	s := p.applier.Expiries()
+	for range maxSuspended {
+		s.noteNew(due.Entry{At: someTime + 1, Key: []byte("deleted")}, someTime)
+	}
+	p.fill(0, "first", 10)
+	p.fill(0, "second", 20)
+	held := p.mustKnowAllEntries(t)
+	s.SuspendQueue(someTime)
+	if left := p.mustKnowAllEntries(t); held != 2 || left != 0 || p.dueKeys.Used() != 0 {
+		t.Errorf("the queue keeps %d of %d keys, and %d bytes", left, held, p.dueKeys.Used())
+	}
+}
