@@ -269,6 +269,7 @@ func shortConnections(s shop) {
 		must(s.t, client.Close())
 	}
 	s.sees("#costliest tbody", `^\s*php\s+127\.0\.0\.1\s+go-redis.*\s+0\s+\d+\s+[\d.]+ (Ki)?B\s+[\d.]+ m?s`)
+	s.sees("#users tbody", `^\s*php\s+0\s+\d+\s+[\d.]+ (Ki)?B\s+[\d.]+ %`)
 	s.inEveryLook("costliest")
 }
 

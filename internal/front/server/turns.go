@@ -54,6 +54,9 @@ func (c *session) awaitTurn(b *batch, k *call, args [][]byte) (*call, bool) {
 	if t.limiter != nil || !k.entry.held || c.transaction.open != isExec || c.transaction.refused {
 		return k, true
 	}
+	if b.plan.Tries() { // the limit has come after the first command of the try
+		return k, true
+	}
 	limiter, longest, blocks := &c.rights.account.Load().Limiter, maxTurnWait, false
 	if t.refused = t.refused && c.pipeline.Failed(); t.refused {
 		c.refuseHeld(b, k)
