@@ -156,7 +156,7 @@ func (c *session) put(b *batch, reply []byte, plain bool) error {
 	if c.proto == 3 && resp.IsNullArray(reply) {
 		reply = resp.AppendNull(nil)
 	}
-	if c.proto == 3 || plain || sameInRESP2(reply) {
+	if c.proto == 3 || plain || sameInRESP2(reply) || len(reply) >= chunk/4 && resp.OnlyBulkStrings(reply) {
 		if len(reply) < chunk/4 {
 			b.out = append(b.out, reply...)
 		} else {

@@ -341,3 +341,13 @@ func TestAnswersOfASessionAreBounded(t *testing.T) {
 		t.Errorf("%d bytes of answers were gathered in %d lots", taken, lots)
 	}
 }
+
+// A long array is written without a copy only if it is the same in RESP2. A client of RESP2 cannot read the null of RESP3.
+func TestLongArraysInRESP2(t *testing.T) {
+	c, value := newTestServer(t, Config{}, newFakeNode(t, 1)).dial(), strings.Repeat("x", chunk)
+	c.want(`"OK"`, "SET", "long", value)
+	bulk := "$" + strconv.Itoa(len(value)) + "\r\n" + value + "\r\n"
+	for key, last := range map[string]string{"long": bulk, "absent": "$-1\r\n"} {
+		c.raw("MGET long "+key+"\r\n", "*2\r\n"+bulk+last)
+	}
+}

@@ -10,7 +10,7 @@ func Downgrade(dst, reply []byte) ([]byte, error) {
 		case '+', '-', ':', '$': // identical in both protocols, and nearly all replies
 			return append(dst, reply...), nil
 		case '*':
-			if onlyBulkStrings(reply) {
+			if OnlyBulkStrings(reply) {
 				return append(dst, reply...), nil
 			}
 		}
@@ -68,8 +68,8 @@ func Downgrade(dst, reply []byte) ([]byte, error) {
 	return dst, nil
 }
 
-// onlyBulkStrings reports whether a reply is exactly one array of bulk strings, as most long replies are.
-func onlyBulkStrings(reply []byte) bool {
+// OnlyBulkStrings reports whether a reply is exactly one array of bulk strings, as most long replies are.
+func OnlyBulkStrings(reply []byte) bool {
 	left, at := plainHeader(reply, 0, '*')
 	for ; left > 0 && at > 0; left-- {
 		var size int

@@ -5,7 +5,7 @@ import "testing"
 // Downgrade copies an array of bulk strings at once. It must take nothing else for one, however a reply is cut or changed.
 func TestArraysOfBulkStringsAreRecognised(t *testing.T) {
 	const reply = "*3\r\n$0\r\n\r\n$12\r\n$1\r\na\r\n_\r\nxy\r\n$1\r\nb\r\n"
-	if !onlyBulkStrings([]byte(reply)) {
+	if !OnlyBulkStrings([]byte(reply)) {
 		t.Fatal("the reply is not recognised")
 	}
 	for i := range len(reply) {
@@ -14,7 +14,7 @@ func TestArraysOfBulkStringsAreRecognised(t *testing.T) {
 			others = append(others, reply[:i]+c+reply[i+1:])
 		}
 		for _, other := range others {
-			if !onlyBulkStrings([]byte(other)) {
+			if !OnlyBulkStrings([]byte(other)) {
 				continue
 			}
 			v, rest, err := Parse([]byte(other))
