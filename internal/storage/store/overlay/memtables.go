@@ -334,7 +334,7 @@ func (c *cursor) visit(key string, it *item) bool {
 		return false
 	}
 	prefetch.Value(it)
-	c.read = append(c.read, change{item: it})
+	c.read = append(c.read, change{key: key, item: it}) // the item's own key may lie beside a long value, far from the others
 	return true
 }
 
@@ -344,14 +344,14 @@ func (c *cursor) load(s *memtableShard) {
 	if len(noted) == 0 {
 		return
 	}
-	if last := noted[len(noted)-1].item.key; c.direction == memkey.Ascending {
+	if last := noted[len(noted)-1].key; c.direction == memkey.Ascending {
 		c.lower, c.after = last, true
 	} else {
 		c.upper, c.bounded = last, true
 	}
 	c.read = noted[:0]
 	for i := range noted {
-		key, it := noted[i].item.key, noted[i].item.at(c.number)
+		key, it := noted[i].key, noted[i].item.at(c.number)
 		if it == nil {
 			continue
 		}
