@@ -1,6 +1,7 @@
 package statemachine
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -33,6 +34,7 @@ type placedValues struct {
 	kv.Reader
 	place valuePlace
 	read  int
+	err   error // of each Load
 }
 
 func (p *placedValues) Scan(lower, upper []byte, fn func(key, value []byte) bool) error {
@@ -47,7 +49,7 @@ func (p *placedValues) ScanKeys(lower, upper []byte, fn func(key []byte, value *
 		lazy := kv.LazyValue{Len: len(value), Bytes: value, InTable: p.place == inTables}
 		if p.place >= inBlobs && len(value) >= longRecord {
 			lazy.Bytes, lazy.Needless = nil, p.place == inBlobs && ListedWithoutValue(key, value)
-			lazy.Load = func() ([]byte, error) { p.read++; return value, nil }
+			lazy.Load = func() ([]byte, error) { p.read++; return value, p.err }
 		}
 		return fn(key, &lazy)
 	})
@@ -179,4 +181,34 @@ func TestScansDoNotDependOnWhereValuesLie(t *testing.T) {
 			}
 		}
 	})
+}
+
+// RANDOMKEY skips keys without reading them. It must reach each one, also after it has gone round a small tablet.
+func TestRandomKeyReachesAllLongValues(t *testing.T) {
+	m := newMeteredTablet(t)
+	for i := range 10 {
+		m.do(commandOf(fmt.Sprintf("SET k%d %s EX 100", i, strings.Repeat("x", longRecord))))
+	}
+	for skip := range command.RandomSpread {
+		store, c := &placedValues{Reader: m.store, place: inBlobs}, commandOf(fmt.Sprint("_random ", command.Cursor(8000, 0), " ", skip))
+		want, _ := writeOn(m.store, format.MatchedScans.Since-1, c)
+		if got := readOn(store, c); got != want || want[0] != '$' || store.read != 1 {
+			t.Errorf("skip %d: got %q after %d values, want %q", skip, got, store.read, want)
+		}
+	}
+}
+
+// A replica that cannot read a matching value must neither answer nor apply the entry: it does not know whether the key has expired.
+func TestAScanFailsAtAnUnreadableValue(t *testing.T) {
+	m := newMeteredTablet(t)
+	m.do(commandOf("SET page " + strings.Repeat("x", longRecord) + " PX 5"))
+	store, c := &placedValues{Reader: m.store, place: inBlobs, err: kv.ErrUnreadable}, scriptOf("EVAL_RO", "return redis.pcall('keys', 'p*')")
+	if got := readOn(store, c); got[0] != '-' {
+		t.Errorf("a read returns %q", got)
+	}
+	tx := &Tx{store: store, maxCommand: maxCommandBytes}
+	NewData(slot.All).newWriteView(&ApplyContext{Tx: tx, Index: 2, Format: format.Newest}).evaluateAt(&c, scanTime)
+	if !errors.Is(tx.err, kv.ErrUnreadable) {
+		t.Errorf("a write ends with the error %v", tx.err)
+	}
 }
