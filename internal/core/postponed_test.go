@@ -14,8 +14,8 @@ func TestEarlyEntriesDoNotPostponeOOM(t *testing.T) {
 	const sessions = 2000
 	w := newRing(t, 1, 3)
 	for i := range sessions { // from the second second on, an entry falls due in each millisecond
-		w.nodes[0].Ask("SET", fmt.Sprint("s", i), strings.Repeat("v", 200), "PX", fmt.Sprint(2000+i))
-		w.nodes[0].Ask("EXPIRE", fmt.Sprint("s", i), "1000")
+		name := fmt.Sprint("s", i)
+		w.nodes[0].AskAll(nil, [][]string{{"SET", name, strings.Repeat("v", 200), "PX", fmt.Sprint(2000 + i)}, {"EXPIRE", name, "1000"}})
 	}
 	w.limit(dataLimit, "noeviction")
 	w.run(1500 * time.Millisecond)
