@@ -24,10 +24,12 @@ func tuneCollector(ctx context.Context, cfg config.Serve) (followIndexes func(by
 				debug.FreeOSMemory()
 			}
 		})
+		var last load
 		afterEachCollection(ctx, func() {
-			heap := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/heap:bytes"}}
-			metrics.Read(heap)
-			g.setForHeap(heapPercent(heap[0].Value.Uint64(), heap[1].Value.Uint64()))
+			now, scanned := measureLoad(), []metrics.Sample{{Name: "/gc/scan/heap:bytes"}}
+			metrics.Read(scanned)
+			g.setForHeap(heapPercent(now.live, scanned[0].Value.Uint64(), now.leastGarbage(last)))
+			last = now
 		})
 	}
 	if os.Getenv("GOMEMLIMIT") != "" {
@@ -89,8 +91,8 @@ func (g *growth) change(which *int, percent int) {
 // heapPercent returns by how much a heap may grow. A collection takes time for the bytes with pointers, which it scans, and none for long
 // values. So the copies that a large command holds for a moment do not earn four times as much garbage. Beyond
 // muchGarbage, collections are rare enough, and memory counts more.
-func heapPercent(live, scanned uint64) int {
-	const leastGarbage, perScanned, step = 128 << 20, 8, 5
+func heapPercent(live, scanned, leastGarbage uint64) int {
+	const perScanned, step = 8, 5
 	const muchGarbage, perScannedBeyond = 512 << 20, 2
 	garbage := min(max(leastGarbage, perScanned*scanned), max(muchGarbage, perScannedBeyond*scanned))
 	return int(min(max(100*garbage/max(live, 1)/step*step, step), busyPercent))
@@ -125,6 +127,13 @@ func measureLoad() load {
 // busySince reports whether the process was busy since the measurement before.
 func (l load) busySince(last load) bool {
 	return l.cpu-last.cpu >= time.Duration(idleShare*float64(loadEvery)) && slowGarbage*(l.allocated-last.allocated) >= l.live
+}
+
+// leastGarbage returns the garbage that a heap with few pointers may gather: about as much as the process has allocated in a quarter of a
+// processor-second since the measurement before. Long values make garbage fast, and would otherwise cause many collections.
+func (l load) leastGarbage(last load) uint64 {
+	const least, most, period = 64 << 20, 128 << 20, time.Second / 4
+	return uint64(min(max(float64(l.allocated-last.allocated)*float64(period)/float64(max(l.cpu-last.cpu, 1)), least), most))
 }
 
 // followLoad sets the percentage for the garbage collector until ctx ends.

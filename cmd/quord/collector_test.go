@@ -43,6 +43,16 @@ func TestLittleGarbageIsNoLoad(t *testing.T) {
 	}
 }
 
+// A node with few keys stays small under a load of short values, and long values cause no more collections for that.
+func TestTheLeastGarbageFollowsTheAllocations(t *testing.T) {
+	last := load{cpu: time.Minute, allocated: 1 << 40}
+	for perSecond, want := range map[uint64]uint64{0: 64, 100: 64, 400: 100, 2000: 128} { // in MiB
+		if got := (load{cpu: last.cpu + time.Second, allocated: last.allocated + perSecond<<20}).leastGarbage(last); got != want<<20 {
+			t.Errorf("%d MiB a second earn %d bytes of garbage, want %d MiB", perSecond, got, want)
+		}
+	}
+}
+
 // The collector's limit follows --memory, and never exceeds the machine.
 func TestTheLimitOfTheHeap(t *testing.T) {
 	for machine, want := range map[config.Size]int64{0: node.HeapLimit(256<<20, 0), 1 << 30: node.HeapLimit(256<<20, 0), 256 << 20: 192 << 20} {
@@ -76,7 +86,7 @@ func TestLongValuesEarnLittleGarbage(t *testing.T) {
 		load, want    int
 	}{{0, 0, busyPercent, 400}, {30, 5, busyPercent, 400}, {100, 50, busyPercent, 400}, {100, 50, idlePercent, 100}, {1000, 100, busyPercent, 50}, {1000, 750, busyPercent, 150}, {128, 5, busyPercent, 100}, {1000, 20, busyPercent, 15}} {
 		g.setForLoad(c.load)
-		if g.setForHeap(heapPercent(c.live<<20, c.scanned<<20)); got != c.want {
+		if g.setForHeap(heapPercent(c.live<<20, c.scanned<<20, 128<<20)); got != c.want {
 			t.Errorf("%+v: the heap may grow by %d %%", c, got)
 		}
 	}
