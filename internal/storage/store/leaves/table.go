@@ -156,8 +156,11 @@ func (t *Table) put(key, value []byte, write uint64, change uint16) bool {
 		noteEarlier(old, isNew)
 		return true
 	}
-	size := sizeFor(key, value)
+	size, fresh := sizeFor(key, value), old != nil && t.fresh(old)
 	inPlace := old != nil && size <= old.size()
+	if inPlace && change == isDeletion && !fresh { // it stays until its checkpoint, and must not keep the room of a value for so long
+		inPlace = old.size() <= size+spare
+	}
 	if !inPlace && len(l.chunks) >= maxChunks {
 		return false
 	}
@@ -172,8 +175,8 @@ func (t *Table) put(key, value []byte, write uint64, change uint16) bool {
 		}
 	} else {
 		t.save(rank, old)
-		if marks = l.cells[i] & usedBit; old.write() > t.captured {
-			flags |= old.bits() & isFresh
+		if marks = l.cells[i] & usedBit; fresh {
+			flags |= isFresh
 		}
 	}
 	if change == isDeletion || t.KindOf(key) != residence.Kept {
@@ -231,6 +234,9 @@ func (t *Table) makePage(key []byte) (*page, uint64) {
 	return p, rank
 }
 
+// fresh reports whether nothing beneath the table has the key of a version, and no checkpoint is about to change that.
+func (t *Table) fresh(v version) bool { return v.write() > t.captured && v.bits()&isFresh != 0 }
+
 // noteEarlier notes an earlier change of a key by the Write of its version. The first change tells whether the key has existed.
 func noteEarlier(v version, isNew bool) {
 	switch bits := v.bits(); {
@@ -281,7 +287,7 @@ func (t *Table) Inspect(key []byte, write uint64, isNew bool) Standing {
 	case v.write() == write:
 		noteEarlier(v, isNew)
 		return Superseded
-	case v.write() > t.captured && v.bits()&isFresh != 0:
+	case t.fresh(v):
 		return Fresh
 	}
 	return Present
@@ -307,7 +313,7 @@ func (t *Table) remove(key []byte, onlyNeedless bool) {
 		return
 	}
 	if onlyNeedless {
-		if !v.deletes() || v.bits()&isFresh == 0 {
+		if !v.deletes() || !t.fresh(v) {
 			return
 		}
 		b.vanished = v.write()

@@ -90,6 +90,21 @@ func TestShortLivedKeysAllocateNothing(t *testing.T) {
 	}
 }
 
+// A deletion counts as a short change, so it must not hold the memory of a value until its checkpoint.
+func TestADeletionFreesTheValue(t *testing.T) {
+	const keys = 1000
+	table, value := newTable(), make([]byte, 700)
+	for k := range keys {
+		key := keyAt(uint32(k)*2654435761, k)
+		table.Put(key, value, uint64(2*k+1), false)
+		table.Delete(key, uint64(2*k+2))
+		table.Settle(key)
+	}
+	if each := table.Bytes() / keys; table.Len() != keys || each > 100 {
+		t.Errorf("each of %d deletions takes %d bytes", table.Len(), each)
+	}
+}
+
 // A window keeps its versions through an overwrite, an eviction and a flush, and their memory counts until it is closed.
 func TestAWindowKeepsItsVersions(t *testing.T) {
 	table := newTable()

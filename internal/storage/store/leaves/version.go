@@ -40,7 +40,7 @@ func (t *Table) ranksOf(lower, upper []byte) (first, last uint64) {
 //
 //	number of the Write (6 bytes)  length of the key (1)  size of the version in words (1)  flags and length of the value (2)  key  value
 //
-// A version keeps its size when a shorter value or a deletion overwrites it.
+// A version keeps its size when a shorter value overwrites it.
 type version []byte
 
 const (
