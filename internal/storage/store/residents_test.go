@@ -25,7 +25,7 @@ func hashedKey(k int) string {
 	return string(binary.BigEndian.AppendUint32([]byte{0x80, 0, slot}, uint32(k/4)*2654435761)) + fmt.Sprint(k)
 }
 
-// modelKey returns a kept, a passing or a timed key. Most of the timed ones share a slot, which has more than its leaf takes.
+// modelKey returns a kept, a passing or a timed key. Most of the timed ones share a slot, and fill its leaf if checkpoints are rare.
 func modelKey(k int) string {
 	switch k % 5 {
 	case 3:
@@ -54,7 +54,7 @@ func TestResidentsAgreeWithAModel(t *testing.T) {
 	for i, cache := range short.First(2, []int64{512 << 10, 8 << 20, 64 << 10}) {
 		t.Run(fmt.Sprint(cache), func(t *testing.T) {
 			m := &residentModel{
-				harness: newHarness(t, store.Config{ValueCacheBytes: cache, CheckpointBytes: 300 << 10, Residence: store.MixedResidence}), t: t,
+				harness: newHarness(t, store.Config{ValueCacheBytes: cache, CheckpointBytes: max(300<<10, cache/8), Residence: store.MixedResidence}), t: t,
 				random: rand.New(rand.NewPCG(seed.Rand.Uint64(), uint64(i))), state: map[string]string{}, acknowledged: make([]atomic.Int64, 4000),
 			}
 			defer m.Close()

@@ -92,23 +92,22 @@ func (c *Cursor) chooseCells(l *leaf, from uint32) (first, last uint32) {
 	if l.written <= c.window.floor || l.len == 0 {
 		return first, last
 	}
-	if width := uint64(c.limit) << 32 / l.scale; uint64(last-first) > width { // the positions of about limit cells
-		if c.descending {
-			first = last - uint32(width)
-		} else {
-			last = first + uint32(width)
-		}
+	left, previous := c.limit, first
+	c.limit = min(2*c.limit, maxCells)
+	if width := uint64(left) << 32 / l.scale; c.descending && uint64(last-first) > width { // the positions of about so many cells
+		first = last - uint32(width)
 	}
-	limit := c.limit
-	c.limit = min(2*limit, maxCells)
 	for _, cell := range l.cells[l.seek(first):] {
+		if cell == 0 {
+			continue
+		}
 		if cell.position() > last {
 			break
 		}
-		if c.window.mayShow(cell) {
-			if n := len(c.cells); n >= limit && !c.descending && cell.position() > c.cells[n-1].position() { // timed keys lie closer
-				return first, cell.position() - 1
-			}
+		if left <= 0 && !c.descending && cell.position() > previous { // no width would divide timed keys
+			return first, cell.position() - 1
+		}
+		if left, previous = left-1, cell.position(); c.window.mayShow(cell) {
 			l.prefetchVersion(cell.place())
 			c.cells = append(c.cells, cell)
 		}

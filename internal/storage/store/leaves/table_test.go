@@ -54,8 +54,8 @@ func TestCollidingKeysAreRefused(t *testing.T) {
 	}
 }
 
-// Time passes, so the leaves of a busy slot's timed keys would become more and more.
-func TestTimedKeysSplitNoLeaf(t *testing.T) {
+// Time passes, so the leaves of a busy slot's timed keys would become more and more. A scan copies the one leaf in steps.
+func TestTimedKeysLieInOneLeaf(t *testing.T) {
 	table := New(func(byte) residence.Kind { return residence.Timed })
 	key := func(k int) []byte {
 		return binary.BigEndian.AppendUint64([]byte{0xa0, 0, 1}, 1_800_000_000_000+100*uint64(k))
@@ -65,6 +65,14 @@ func TestTimedKeysSplitNoLeaf(t *testing.T) {
 	}
 	if p, rank := table.pageOf(key(0)); p.branch(rank).split != nil || table.Len() < maxRun/2 {
 		t.Errorf("the branch is split, or has only %d keys", table.Len())
+	}
+	w := table.Open(1)
+	defer w.Close()
+	c := w.Cursor(nil, nil, false)
+	for k := range int(table.Len()) {
+		if got, _, _ := c.Next(); string(got) != string(key(k)) || k == 0 && len(c.pairs) > 2*minCells {
+			t.Fatalf("key %d of a scan is %x, among %d copies", k, got, len(c.pairs))
+		}
 	}
 }
 

@@ -22,7 +22,7 @@ type residents struct {
 	// The scratch of Apply.
 	rest    []kv.Op
 	leaving [][]byte
-	deleted [][]byte // the keys whose deletions the table was offered
+	deleted [][]byte // the keys for Settle
 	// passed holds hashes of the keys of the rest.
 	passed map[uint64]bool
 }
