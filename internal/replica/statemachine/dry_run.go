@@ -107,8 +107,8 @@ func (d *DryRun) needsLog(v *writeView) bool {
 	return true
 }
 
-// checkKey gives up at an always-writable key, whose hints no replica shows, and at expired data, which could live again for the next
-// leader unless the log records the time. r is zero if the key does not exist.
+// checkKey gives up at an always-writable key, because no replica shows its hints. It also gives up at expired data: unless the log records
+// the time, the data could live again for the next leader. r is zero if the key does not exist.
 func (d *DryRun) checkKey(v *writeView, key []byte, r *record.Record) {
 	if v.stamps.on && v.data.layout.Stamps(v.selected, key) {
 		d.giveUp()

@@ -9,10 +9,11 @@ import (
 )
 
 // A dry run that gives up is wasted. So each kind of write has a token bucket, in which time is the token. A wasted run takes wasteFactor
-// times its work from it, and at least leastCharge. A run that saves a log entry pays for several wasted ones.
+// times its work from it, and at least leastCharge, because to give up takes time too. A run that saves a log entry pays for several
+// wasted ones.
 const (
 	wasteFactor = 100
-	leastCharge = 10 * time.Millisecond
+	leastCharge = 40 * time.Millisecond
 	reward      = 8 * leastCharge
 	capacity    = 16 * leastCharge
 	// kinds is the number of buckets. Kinds with the same hash share one.
