@@ -22,9 +22,11 @@ type absence struct {
 	bytes  int // of unsent
 	// abandoned is set if messages for the member are lost, and no further ones are kept.
 	abandoned bool
-	// mourned is set if the caller has been told that the messages of the member for this node are lost.
-	mourned bool
-	search  search
+	// reachedAt is not 0 if the absence has begun with an outage of this node, and is then the end of that. reported is set once the caller
+	// knows that the member's messages for this node are lost.
+	reachedAt time.Duration
+	reported  bool
+	search    search
 }
 
 // exchange is the state of the messages between two nodes that outlasts their connection.

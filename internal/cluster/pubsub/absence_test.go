@@ -131,6 +131,7 @@ func TestADeathDuringAnOutageIsReported(t *testing.T) {
 	heal := func(w *world) { w.connect(1, 2); w.settle() }
 	for name, steps := range map[string][]func(*world){
 		"it stays away": {heal}, "it returns first": {restart, heal}, "it returns last": {heal, restart},
+		"another connection breaks again": {func(w *world) { w.pass(2 * together) }, heal, func(w *world) { w.disconnect(1, 2) }, heal},
 	} {
 		w, n := away(t)
 		w.disconnect(0, 1)

@@ -29,23 +29,35 @@ func (h *Hub) noteReturn(a *absence, survived bool) {
 	} else {
 		o.deaths = append(slices.DeleteFunc(o.deaths, func(d *absence) bool { return d.id == a.id || !h.members[d.id] }), a)
 	}
-	for _, d := range o.deaths {
-		h.reportOrphans(d)
+	for _, other := range h.absent {
+		o.covers(other)
 	}
+	for _, d := range o.deaths {
+		if o.covers(d) {
+			h.reportOrphans(d)
+		}
+	}
+}
+
+// covers reports whether an absence has begun with this outage or an earlier one. The absence remembers that.
+func (o *outage) covers(a *absence) bool {
+	if a.met && a.reachedAt == 0 && (a.since-o.from).Abs() <= together {
+		a.reachedAt = o.until
+	}
+	return a.reachedAt > 0
 }
 
 // awaitReturn takes the process of an absent member for dead if it has not returned with the others.
 func (h *Hub) awaitReturn(a *absence) {
-	if h.now-h.outage.until >= together {
+	if h.outage.covers(a) && h.now-a.reachedAt >= together {
 		h.reportOrphans(a)
 	}
 }
 
-// reportOrphans tells the caller of a loss, once, if this node was out of reach when it lost its connection to a process that has ended.
+// reportOrphans tells the caller, once, that the messages of a process for this node are lost.
 func (h *Hub) reportOrphans(dead *absence) {
-	o := &h.outage
-	if dead.met && !dead.mourned && o.until > 0 && (dead.since-o.from).Abs() <= together {
-		dead.mourned = true
-		h.release(&Arrival{Message: Message{Age: h.now - o.until + 1}, From: dead.id, Loss: true, at: h.now})
+	if !dead.reported {
+		dead.reported = true
+		h.release(&Arrival{Message: Message{Age: h.now - dead.reachedAt + 1}, From: dead.id, Loss: true, at: h.now})
 	}
 }
