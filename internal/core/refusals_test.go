@@ -61,7 +61,9 @@ func TestARefusalNamesItsCause(t *testing.T) {
 			w.run(time.Second)
 		}
 		record(`{"loading":true}`)
-		w.mustRefuse([]*sim.Machine{leader, followers[0]}, 0, line("SET", "n", "7"), "restoring", "a restore of all keys")
+		for _, write := range []request.Command{line("SET", "n", "7"), line("_clearall")} {
+			w.mustRefuse([]*sim.Machine{leader, followers[0]}, 0, write, "restoring", "a restore of all keys")
+		}
 		record("")
 		if got := w.must(followers[0], "INCR", "n"); got != ":1\r\n" {
 			t.Errorf("after the restore, INCR answers %q", got)
