@@ -164,6 +164,7 @@ func TestWhatNeedsTheLog(t *testing.T) {
 		{"an expired key", commandOf("RPOP old"), ""},
 		{"an expired key in a script", p.known("return redis.pcall('exists', 'old')"), ""},
 		{"an expired key in a scan", p.known("return redis.call('keys', '*')"), ""},
+		{"an expired key in a scan of one type", p.known("return redis.call('scan', 0, 'type', 'list')"), ""},
 		{"an expired field", p.known("return redis.call('hget', 'h', 'f')"), ""},
 		{"a new script", words("EVAL", "return 2", "0"), ""},
 		{"a script that is used again", words("EVALSHA", script.DigestOf([]byte("return 1")).String(), "0"), ""},

@@ -111,6 +111,9 @@ func (v *readView) scanState(lower, upper []byte, fn func(key []byte, value *kv.
 
 // ScanKeys implements eval.KeyScanner.
 func (v *writeView) ScanKeys(_ []byte, s uint16, hash uint64, fn func(slot uint16, hash uint64, key []byte, r *eval.LazyRecord) bool) {
+	if v.m.dry != nil {
+		v.m.dry.giveUp() // the keys may include expired ones
+	}
 	scan := keyScan{view: &v.view, replicated: true}
 	v.m.Tx.fail(scan.run(v.m.Tx.ScanKeys, s, hash, fn))
 }
