@@ -102,6 +102,16 @@ func storesIfAbsent(args [][]byte) bool {
 	return len(args) > 4 && bytes.EqualFold(args[3], []byte("nx"))
 }
 
+// RestoresIfAbsent reports whether a command is one by which a restore stores a key only if that is absent: QUORD.STORE with NX, or the
+// RENAMENX of a large value from its staging name.
+func RestoresIfAbsent(c *eval.Command) bool {
+	if c.Spec == nil {
+		return false
+	}
+	return c.Spec.Name == "quord.store" && storesIfAbsent(c.Args) ||
+		c.Spec.Name == "renamenx" && len(c.Args) == 3 && string(c.Args[1]) == parts.StagingName(string(c.Args[2]))
+}
+
 // growsVisibly reports whether a part belongs to a bitmap that the history cannot record at once. Each of its parts is then an ordinary
 // write. A hidden key would be missing in a backup, and the changes after that backup would have only its later parts.
 func growsVisibly(v eval.View, p *parts.Part) bool {

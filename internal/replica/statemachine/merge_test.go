@@ -11,6 +11,7 @@ import (
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/hint"
+	"github.com/quorddb/quord/internal/redis/parts"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/replica/txn"
@@ -540,5 +541,33 @@ func TestDamageToAStampOrMarkIsNoticed(t *testing.T) {
 				t.Errorf("%c, only replica %t: %v, %v, %d damaged values", prefix, only, err, damage, r.Corrupt)
 			}
 		}
+	}
+}
+
+// A restore may find a key absent just before its hints are merged. The acknowledged write of a program must not yield to the old value.
+func TestHintsOutlastTheRestoreOfAnAbsentKey(t *testing.T) {
+	var b parts.Builder
+	b.Begin(parts.Set, 0, 0)
+	b.Text([]byte("old"))
+	old, staging := string(b.End(true)), parts.StagingName("c")
+	for name, story := range map[string]struct {
+		commands []request.Command
+		want     string
+	}{
+		"a small key":        {[]request.Command{words("quord.store", "c", "0", "nx", old)}, "new"},
+		"a large key":        {[]request.Command{words("quord.store", staging, "0", old), words("renamenx", staging, "c")}, "new"},
+		"--replace":          {[]request.Command{words("quord.store", "c", "0", old)}, "old"},
+		"a program's rename": {[]request.Command{line("set c{c} old"), line("renamenx c{c} c")}, "old"},
+		"a write after it":   {[]request.Command{words("quord.store", "c", "0", "nx", old), line("set c old")}, "old"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newCarts(t)
+			c.lead(10, "set c old; del c")
+			c.now = 30
+			c.submit(story.commands...)
+			c.want("c", "old")
+			c.merge(40, stream(1), hintsAt(20, "set c new"))
+			c.want("c", story.want)
+		})
 	}
 }

@@ -7,7 +7,10 @@ import (
 	"fmt"
 
 	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/txn"
 	"github.com/quorddb/quord/internal/storage/kv"
 	"github.com/zeebo/xxh3"
@@ -65,6 +68,12 @@ func (v *writeView) stampAt(at int64) {
 	if len(v.data.layout.AllWritable()) > 0 {
 		v.stamps = stamper{on: true, at: at, earlier: at < v.m.Time}
 	}
+}
+
+// yieldsToHints reports whether a command sets no stamps. A key may be absent only because its hints are not merged yet. They are newer
+// than the value that a restore puts there, so they must still be applied.
+func (v *writeView) yieldsToHints(c *request.Command) bool {
+	return v.Format().Has(format.MissingKeys) && command.RestoresIfAbsent(c)
 }
 
 // stampedKey returns the description of a key of the selected database.
