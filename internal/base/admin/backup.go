@@ -88,6 +88,8 @@ type Restore struct {
 	// ClusterExcess and KeyspaceExcess are the bytes by which the data may meanwhile exceed maxmemory, and the limit of a keyspace.
 	ClusterExcess  int64 `json:"cluster_excess,omitempty"`
 	KeyspaceExcess int64 `json:"keyspace_excess,omitempty"`
+	// ExcessOnlyIn has the KeyspaceDigest of each keyspace for which KeyspaceExcess holds. If it is empty, that holds for all.
+	ExcessOnlyIn string `json:"excess_only_in,omitempty"`
 	// Earlier is a restore of other keys that is unfinished too, or nil. It takes the place of this one when that ends.
 	Earlier *Restore `json:"earlier,omitempty"`
 }

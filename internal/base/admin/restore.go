@@ -2,9 +2,12 @@ package admin
 
 import (
 	"fmt"
+	"hash/crc32"
 	"math"
 	"strings"
 	"time"
+
+	"github.com/quorddb/quord/internal/base/slot"
 )
 
 // SomeKeys is part of the name of a restore with --match or --db.
@@ -86,7 +89,24 @@ type Promotion struct {
 }
 
 // Leeway is the effect of a restore or a standby on maxmemory and on the limits of keyspaces. The zero value has none.
-type Leeway struct{ Cluster, Keyspaces Allowance }
+type Leeway struct {
+	Cluster, Keyspaces Allowance
+
+	onlyIn string // see Restore.ExcessOnlyIn
+}
+
+// Of returns the allowance of one keyspace.
+func (l Leeway) Of(k slot.Keyspace) Allowance {
+	if l.onlyIn != "" && !strings.Contains(l.onlyIn, KeyspaceDigest(k)) {
+		return Allowance{}
+	}
+	return l.Keyspaces
+}
+
+// KeyspaceDigest stands for a keyspace in the record of a restore, which is short, and which any user may read.
+func KeyspaceDigest(k slot.Keyspace) string {
+	return fmt.Sprintf("%08x;", crc32.ChecksumIEEE([]byte(k.String())))
+}
 
 // Allowance changes how a limit is kept.
 type Allowance struct {
@@ -101,13 +121,13 @@ func (b Backups) Leeway() (l Leeway) {
 	unlimited := Allowance{true, math.MaxInt64}
 	if r := b.Restore; r != nil {
 		l.Cluster = Allowance{r.IsWhole(), max(r.ClusterExcess, 0)}
-		l.Keyspaces = Allowance{r.IsWhole(), max(r.KeyspaceExcess, 0)}
+		l.Keyspaces, l.onlyIn = Allowance{r.IsWhole(), max(r.KeyspaceExcess, 0)}, r.ExcessOnlyIn
 	}
 	if s := b.Standby; s != nil && s.Keyspaces && !s.Ended { // the source keeps these limits, and its evictions arrive as deletions
-		l.Keyspaces = unlimited
+		l.Keyspaces, l.onlyIn = unlimited, ""
 	}
 	if b.Role.IsStandby() { // like a replica of Redis. The promotion checks the limits.
-		l = Leeway{unlimited, unlimited}
+		l = Leeway{Cluster: unlimited, Keyspaces: unlimited}
 	}
 	return l
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
@@ -20,15 +21,23 @@ import (
 // storedSize returns a generous estimate of the bytes that a part adds to the data of a cluster.
 func storedSize(k parts.Key) int64 { return 2*int64(len(k.Name)+len(k.Part)) + 64 }
 
-// askForLeeway notes in the record how far the restore may exceed limits. That is allowed for keyspaces, unless the keys are renamed.
-// The cluster's maxmemory protects its disks, so it gives way only if the cluster will have the same data as the source, whose limit was
-// not higher.
+// maxLoosened bounds the keyspaces that the record of a restore lists. One that stores keys in more of them gets leeway in all.
+const maxLoosened = 8
+
+// askForLeeway notes in the record how far the restore may exceed limits. That is allowed for the keyspaces that get keys, unless these
+// are renamed. The cluster's maxmemory protects its disks, so it gives way only if the cluster will have the same data as the source, whose
+// limit was not higher.
 func (r *restoring) askForLeeway(c *Content, maxMemory int64) {
 	atSource, _ := strconv.ParseInt(r.backup.Settings["maxmemory"], 10, 64) // 0 if it is unknown
 	beganEmpty := r.keys == 0 || r.done.ClusterExcess > 0
 	r.done.KeyspaceExcess, r.done.ClusterExcess = c.size, 0
-	if r.Only.Renames() {
-		r.done.KeyspaceExcess = 0
+	if !r.Only.All() {
+		switch filled := r.place.filled(); {
+		case r.Only.Renames() || r.place.listed && len(filled) == 0:
+			r.done.KeyspaceExcess = 0
+		case len(filled) <= maxLoosened:
+			r.done.ExcessOnlyIn = strings.Join(filled, "")
+		}
 	}
 	if r.Only.All() && beganEmpty && atSource > 0 && atSource <= maxMemory {
 		r.done.ClusterExcess = c.size

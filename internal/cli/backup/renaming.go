@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/redis/parts"
 )
@@ -19,8 +20,9 @@ import (
 // maxName is the length of the longest name that clients can use.
 const maxName = 64 << 10
 
-// newPlace checks the renamed keys.
+// newPlace finds the keyspaces that get keys from a restore of some keys, and checks the renamed ones.
 type newPlace struct {
+	listed    bool             // the user has the right to list the keyspaces
 	keyspaces []admin.Keyspace // those with a limit or a policy of their own
 	added     []int64          // by keyspace: the bytes of the names and values that it gets
 	ledgers   []admin.Ledger
@@ -31,12 +33,16 @@ type newPlace struct {
 func (r *restoring) askNewPlace(ctx context.Context) (*newPlace, error) {
 	var keyspaces admin.Keyspaces
 	var ledgers admin.Ledgers
-	for verb, into := range map[string]any{"QUORD.KEYSPACE": &keyspaces, "QUORD.LEDGER": &ledgers} {
-		if err := r.cluster.Ask(ctx, into, verb, "LIST"); err != nil && client.Code(err) != "NOPERM" {
+	unlisted := r.cluster.Ask(ctx, &keyspaces, "QUORD.KEYSPACE", "LIST")
+	if unlisted != nil && client.Code(unlisted) != "NOPERM" {
+		return nil, unlisted
+	}
+	if r.Only.Renames() {
+		if err := r.cluster.Ask(ctx, &ledgers, "QUORD.LEDGER", "LIST"); err != nil && client.Code(err) != "NOPERM" {
 			return nil, err
 		}
 	}
-	p := &newPlace{ledgers: ledgers.Ledgers}
+	p := &newPlace{listed: unlisted == nil, ledgers: ledgers.Ledgers}
 	for _, k := range keyspaces.Keyspaces {
 		if k.Limit != nil {
 			p.keyspaces, p.added = append(p.keyspaces, k), append(p.added, 0)
@@ -75,6 +81,16 @@ func (p *newPlace) add(k parts.Key) error {
 	return nil
 }
 
+// filled returns the admin.KeyspaceDigest of each keyspace with a limit that gets keys.
+func (p *newPlace) filled() (digests []string) {
+	for i, k := range p.keyspaces {
+		if p.added[i] > 0 {
+			digests = append(digests, admin.KeyspaceDigest(slot.Keyspace{Prefix: k.Prefix, Database: uint8(max(k.DB, 0))}))
+		}
+	}
+	return digests
+}
+
 // contains reports whether a key lies in a keyspace.
 func contains(space admin.Keyspace, k parts.Key) bool {
 	return space.DB == int(k.Database) || space.Prefix != "" && strings.HasPrefix(string(k.Name), space.Prefix)
@@ -99,21 +115,22 @@ func (p *newPlace) checkLimits(allNew bool) (err error) {
 // verify reads the backup, and checks the new place of renamed keys.
 func (r *restoring) verify(ctx context.Context) (*Content, error) {
 	m := r.meter("verifying", 0, r.backup.Keys)
-	if !r.Only.Renames() {
+	if r.Only.All() {
 		return r.backup.read(ctx, r.Only, m, nil)
 	}
 	p, err := r.askNewPlace(ctx)
 	if err != nil {
 		return nil, err
 	}
+	r.place = p
 	c, err := r.backup.read(ctx, r.Only, m, r.chosen(func(k parts.Key) error {
 		if len(k.Name) > maxName && r.Only.IntoPrefix != "" {
 			return fmt.Errorf("the name of the %s would have more than %d bytes: want a shorter --into-prefix, or --match", describe(k), maxName)
 		}
 		return p.add(k)
 	}))
-	if err != nil {
-		return nil, err
+	if err != nil || !r.Only.Renames() {
+		return c, err
 	}
 	if r.Only.IntoDatabase != nil && len(c.databases) > 1 {
 		return nil, fmt.Errorf("--into-db wants the keys of one database, and the backup has those of %v: choose one with --db", slices.Sorted(maps.Keys(c.databases)))

@@ -220,6 +220,7 @@ type restoring struct {
 	began    time.Time
 	keys     int64         // of the cluster, before this run; only a restore of all keys counts them
 	isEmpty  bool          // a restore of some keys has looked for those of its selection, and found none
+	place    *newPlace     // of a restore of some keys
 	kept     int64         // see Restored.Kept
 	format   format.Number // of the cluster
 	evicts   bool          // the cluster has a maxmemory and a policy of eviction

@@ -4,11 +4,14 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/short"
+	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cli/bucket"
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/selection"
@@ -133,6 +136,37 @@ func TestADeletedKeyIsNoEviction(t *testing.T) {
 			})
 			if got := c.try(RestoreOptions{Only: keysOf("a")}); !strings.Contains(got, want) {
 				t.Errorf("with %d bytes of data: %s", bytes, got)
+			}
+		})
+	}
+}
+
+// While one team's keys are restored, the limits of the other teams hold.
+func TestARestoreLoosensOnlyTheLimitsOfItsKeys(t *testing.T) {
+	a, b, zero, one := slot.Keyspace{Prefix: "a"}, slot.Keyspace{Prefix: "b"}, slot.Keyspace{}, slot.Keyspace{Database: 1}
+	for _, story := range []struct{ limited, loosened []slot.Keyspace }{
+		{[]slot.Keyspace{zero, a, b, one}, []slot.Keyspace{a}},
+		{[]slot.Keyspace{zero, b, one}, []slot.Keyspace{zero}},
+		{[]slot.Keyspace{b, one}, nil},
+	} {
+		c := newTarget(t)
+		var leeway admin.Leeway
+		c.locked(func() {
+			for _, k := range story.limited {
+				listed := admin.Keyspace{Prefix: k.Prefix, DB: int(k.Database), Limit: &admin.Limit{MaxMemory: 100, Policy: "noeviction"}}
+				if k.Prefix != "" {
+					listed.DB = -1
+				}
+				c.keyspaces = append(c.keyspaces, listed)
+			}
+			c.refused = "a2" // so that the restore does not wait for the sizes of the keyspaces
+			c.before["QUORD.STORE"] = func() { c.locked(func() { leeway = admin.Backups{Restore: c.unfinished}.Leeway() }) }
+		})
+		got := c.try(RestoreOptions{Only: keysOf("a")})
+		c.locked(func() {
+			loosened := slices.DeleteFunc(slices.Clone(story.limited), func(k slot.Keyspace) bool { return leeway.Of(k).Bytes == 0 })
+			if !strings.Contains(got, "OOM") || !slices.Equal(loosened, story.loosened) {
+				t.Errorf("of %v, the restore loosens %v, want %v: %s", story.limited, loosened, story.loosened, got)
 			}
 		})
 	}

@@ -80,7 +80,7 @@ func others(s selection.Keys, unfinished *admin.Restore) (_ *admin.Restore, n in
 	if among(s, unfinished) == unfinished {
 		return other.Earlier, n
 	}
-	other.KeyspaceExcess = 0 // it does not run
+	other.KeyspaceExcess, other.ExcessOnlyIn = 0, "" // it does not run
 	return &other, n + 1
 }
 

@@ -36,6 +36,7 @@ type fakeTarget struct {
 	maxMemory  string
 	bytes      int64 // of its data
 	indexes    *catalog.Catalog
+	keyspaces  []admin.Keyspace
 	uncertain  string // a change of the indexes that is executed, but gets an error
 }
 
@@ -102,7 +103,9 @@ func (c *fakeTarget) answer(s *session, words []string) string {
 	switch words[0] {
 	case "QUORD.RING":
 		return mapReply(admin.Ring{Cluster: ownCluster})
-	case "QUORD.KEYSPACE", "QUORD.LEDGER":
+	case "QUORD.KEYSPACE":
+		return mapReply(admin.Keyspaces{Keyspaces: c.keyspaces})
+	case "QUORD.LEDGER":
 		return "%0\r\n"
 	case "QUORD.STATUS":
 		var status admin.Status
@@ -146,6 +149,12 @@ func mapReply(v any) string {
 		reply := fmt.Sprintf("%%%d\r\n", len(plain))
 		for name, value := range plain {
 			reply += mapReply(name) + mapReply(value)
+		}
+		return reply
+	case []any:
+		reply := fmt.Sprintf("*%d\r\n", len(plain))
+		for _, value := range plain {
+			reply += mapReply(value)
 		}
 		return reply
 	case string:

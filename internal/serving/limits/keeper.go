@@ -131,8 +131,9 @@ func (k *Keeper) Adopt(s Settings, wall int64) (changed bool) {
 	for i, ks := range k.keyspaces {
 		by := s.Eviction
 		ks.limit, by.Policy = s.Keyspaces[i].Limit, s.Keyspaces[i].Evicts()
-		ks.excess = s.Leeway.Keyspaces.Bytes
-		changed = ks.evictor.configure(limit(ks.limit.MaxMemory, by.Policy, s.Leeway.Keyspaces), by, k.now) || changed
+		allowance := s.Leeway.Of(ks.name)
+		ks.excess = allowance.Bytes
+		changed = ks.evictor.configure(limit(ks.limit.MaxMemory, by.Policy, allowance), by, k.now) || changed
 		scopes = append(scopes, eviction.Scope{Keyspace: ks.name, Order: by.Order, Counts: ks.counts})
 	}
 	k.cfg.Accesses.Configure(s.Eviction, wall, scopes...)

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/policy"
 	"github.com/quorddb/quord/internal/redis/eviction"
@@ -90,5 +91,19 @@ func TestWritesToAnInnerPrefixAreNoLowerBound(t *testing.T) {
 	together, lacking, later := with(nil, 5, both), with(nil, 5, both[1:]), with(with(nil, 5, both[1:]), 9, both)
 	if !k.bounded(together) || k.bounded(lacking) || k.bounded(later) {
 		t.Errorf("with the inner prefix from the start: %v, without it: %v, with it later: %v", k.bounded(together), k.bounded(lacking), k.bounded(later))
+	}
+}
+
+func TestOnlyTheKeyspacesOfARestoreMayExceedTheirLimits(t *testing.T) {
+	restore := &admin.Restore{Name: admin.SomeKeys, KeyspaceExcess: 1000, ExcessOnlyIn: admin.KeyspaceDigest(slot.Keyspace{Prefix: "a"})}
+	k := newKeeper()
+	k.Adopt(Settings{Members: 1, Leeway: admin.Backups{Restore: restore}.Leeway(), Keyspaces: policy.Policies{
+		limited("a", 100, "noeviction"), limited("b", 100, "noeviction"),
+	}}, 0)
+	for _, ks := range k.keyspaces {
+		ks.total.Bytes = 200
+		if full, _ := ks.room(); full != (ks.name.Prefix == "b") {
+			t.Errorf("is %s full? %v", ks.name, full)
+		}
 	}
 }
