@@ -154,6 +154,10 @@ func TestImportsOfTeams(t *testing.T) {
 		t.Errorf("the function answers %v", got)
 	}
 
+	// Within one cluster, an import must not choose its own copies.
+	run(1, "would copy its own copies", nil, "--from", to.Addr, "--into-prefix", "g:")
+	run(0, "imported 1 key", nil, "--from", to.Addr, "--match", "c:*", "--into-prefix", "g:", "--dry-run")
+
 	// The evictions of another team's cache are no loss of the import.
 	to.do(ctx, t, "QUORD.KEYSPACE SET PREFIX cache: MAXMEMORY 100kb MAXMEMORY-POLICY allkeys-random")
 	follower := startFollowing(ctx, t, "import", "--from", from.Addr, "--into-prefix", "f:", "--addr", to.Addr)

@@ -51,6 +51,9 @@ func New(ctx context.Context, from *Source, to *Target, p *Progress) (*Migration
 		return nil, err
 	}
 	m.from = from
+	if err := m.checkNoCircle(ctx); err != nil {
+		return nil, err
+	}
 	return m, m.compareClocks(ctx)
 }
 

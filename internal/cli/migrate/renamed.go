@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -36,6 +37,30 @@ func withNewNames(ask keycopy.Ask, s selection.Keys) keycopy.Ask {
 
 // renamed is withNewNames for a database of the source.
 func (s *Source) renamed(database int) keycopy.Ask { return withNewNames(s.In(database), s.Keys) }
+
+// checkNoCircle returns an error if the source is the target, and the renamed keys may be chosen again. They would get the prefix again and
+// again, and fill the cluster.
+func (m *Migration) checkNoCircle(ctx context.Context) error {
+	only := m.to.Only
+	inPlace := selection.Keys{Match: only.Match, Database: only.Database}
+	if only.IntoPrefix == "" || !inPlace.Area().Overlaps(only.Area()) {
+		return nil
+	}
+	var ids [2]string
+	for i, d := range []*deployment.Deployment{m.from.Deployment, m.to.Deployment} {
+		masters, err := d.Masters(ctx)
+		if err != nil {
+			return err
+		}
+		info, _ := masters[0].Info(ctx, "replication") // the user may lack the right
+		ids[i] = cmp.Or(info["master_replid"], d.Name())
+	}
+	if ids[0] != ids[1] {
+		return nil
+	}
+	return fmt.Errorf("%s is also the target, so the import would copy its own copies: "+
+		"want another database with --into-db, or a --match that the new names do not begin with", m.from.Name())
+}
 
 // copiedSuffix returns the end of the name of the set of copied keys. Each place has its own set, because a copy deletes the keys of its set.
 func copiedSuffix(s selection.Keys) (suffix string) {
