@@ -8,9 +8,9 @@ import (
 	"github.com/quorddb/quord/internal/storage/store/fileguard"
 )
 
-// Pebble's cache of blocks uses CLOCK-Pro. A scan reads most blocks twice in a row, so nearly all of them become hot. The clock's hand then
-// passes all blocks of a shard to find a cold one, and does so again for each new block. So the store evicts many blocks at once, in
-// about one round of the hand, before the cache is full.
+// Pebble's cache of blocks uses CLOCK-Pro. A scan reads most blocks twice in a row, so nearly all of them become hot. A full cache then
+// evicts new blocks before their second use, and the clock's hand may pass a whole shard to find one. So the store evicts many blocks at
+// once, in a few rounds of the hand, before the cache is full.
 
 const (
 	// freeBlocksShare is the part of the cache that is freed at once: one in so many bytes.
