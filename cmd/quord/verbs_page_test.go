@@ -34,11 +34,14 @@ func checkGenerated(t *testing.T, page, begin, end, want string) {
 // A user finds every verb and flag in the manual, without a binary at hand.
 func TestTheManualListsTheVerbs(t *testing.T) {
 	root := new(app).root()
-	del, _, err := root.Find([]string{"del"})
-	if err != nil {
-		t.Fatal(err)
+	p := verbsPage{usual: pflag.NewFlagSet("", pflag.ContinueOnError)}
+	for _, name := range []string{"del", "restore"} {
+		verb, _, err := root.Find([]string{name})
+		if err != nil {
+			t.Fatal(err)
+		}
+		p.usual.AddFlagSet(verb.Flags())
 	}
-	p := verbsPage{usual: del.Flags()}
 	groups := append(slices.Clone(root.Groups()), &cobra.Group{Title: "Others"})
 	p.WriteString("\n| task | verbs |\n|---|---|\n")
 	for _, g := range groups {
@@ -81,7 +84,7 @@ func verbsOf(root *cobra.Command, g *cobra.Group) []*cobra.Command {
 // verbsPage collects the text of doc/verbs.md.
 type verbsPage struct {
 	strings.Builder
-	usual *pflag.FlagSet // of `quord del`, which has all flags that the page explains once for many verbs
+	usual *pflag.FlagSet // of `quord del` and `quord restore`, which have all flags that the page explains once for many verbs
 }
 
 // connects reports whether f is one of the usual flags of a connection.
@@ -89,9 +92,18 @@ func (p *verbsPage) connects(f *pflag.Flag) bool {
 	return slices.Contains([]string{"addr", "cacert", "client-cert", "client-key", "password", "tls", "user"}, f.Name) && f.Usage == p.usual.Lookup(f.Name).Usage
 }
 
-// common reports whether f is --json or --yes with its usual meaning.
+// common reports whether f is one of the other flags that several verbs have, with its usual meaning.
 func (p *verbsPage) common(f *pflag.Flag) bool {
-	return slices.Contains([]string{"json", "yes"}, f.Name) && f.Usage == p.usual.Lookup(f.Name).Usage
+	names := []string{"identity", "into-db", "into-prefix", "json", "match", "no-indexes", "yes"}
+	return slices.Contains(names, f.Name) && f.Usage == p.usual.Lookup(f.Name).Usage
+}
+
+// guides has the pages that repeat the help of some verbs. The page of the verbs shows only the first paragraph of such a help.
+var guides = map[string]string{
+	"quord import":       "[Migrating](migrating.md) describes the files of Redis, and the copy from a running server.",
+	"quord keyspace set": "[Keyspaces](keyspaces.md) describes the policies.",
+	"quord redis-server": "[In the place of redis-server](redis-server.md) describes its settings and its files.",
+	"quord set":          "see [the settings of a running cluster](configuration.md#settings-of-a-running-cluster).",
 }
 
 func (p *verbsPage) writeVerb(verb *cobra.Command) {
@@ -105,9 +117,13 @@ func (p *verbsPage) writeVerb(verb *cobra.Command) {
 		})
 		p.WriteString("\n\n")
 	}
-	if verb.Long == "" {
+	switch guide := guides[verb.CommandPath()]; {
+	case verb.Long == "":
 		p.writeText(verb.Short + ".")
-	} else {
+	case guide != "":
+		first, _, _ := strings.Cut(verb.Long, "\n\n")
+		p.writeText(first + "\n" + guide)
+	default:
 		p.writeText(strings.ReplaceAll(verb.Long, aboutS3, "The files may be in [S3 storage](backup.md#s3-storage)."))
 	}
 	if verb.Name() == "serve" {
@@ -137,9 +153,9 @@ func (p *verbsPage) writeText(text string) {
 	}
 }
 
-// writeFlags writes a table of the chosen flags, if there are any.
+// writeFlags writes a list of the chosen flags, if there are any.
 func (p *verbsPage) writeFlags(flags *pflag.FlagSet, chosen func(*pflag.Flag) bool) {
-	head := "\n| flag | meaning | default |\n|---|---|---|\n"
+	head := "\n"
 	flags.VisitAll(func(f *pflag.Flag) {
 		if !chosen(f) {
 			return
@@ -153,10 +169,9 @@ func (p *verbsPage) writeFlags(flags *pflag.FlagSet, chosen func(*pflag.Flag) bo
 			name = "-" + f.Shorthand + ", " + name
 		}
 		if !slices.Contains([]string{"", "false", "0", "0s", "[]"}, f.DefValue) {
-			byDefault = "`" + f.DefValue + "`"
+			byDefault = " (default `" + f.DefValue + "`)"
 		}
-		cell := strings.NewReplacer("|", `\|`, "\n", " ").Replace
-		fmt.Fprintf(p, "%s| `%s` | %s | %s |\n", head, cell(name), cell(withoutMarkup(usage)), byDefault)
+		fmt.Fprintf(p, "%s- `%s`: %s%s\n", head, name, strings.ReplaceAll(withoutMarkup(usage), "\n", " "), byDefault)
 		head = ""
 	})
 }

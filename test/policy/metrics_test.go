@@ -12,22 +12,33 @@ import (
 
 // A node shows some metrics only with certain data, so an operator needs a list of all to write a rule.
 func TestTheManualListsTheMetrics(t *testing.T) {
-	rows := map[string]string{}
+	rows := map[string]metric{}
 	for _, pkg := range packages(t, "internal") {
 		for _, file := range pkg.files {
 			addMetrics(t, file, rows)
 		}
 	}
+	for name, m := range rows { // a limit stands in the row of the metric that it bounds
+		bounded := strings.TrimSuffix(strings.TrimPrefix(m.help, "Limit of "), ".")
+		if row, ok := rows[bounded]; ok {
+			row.help += " Its limit is `" + m.name + "`."
+			rows[bounded] = row
+			delete(rows, name)
+		}
+	}
 	var want strings.Builder
-	want.WriteString("\n| metric | type | labels | meaning |\n|---|---|---|---|\n")
+	want.WriteString("\n")
 	for _, name := range slices.Sorted(maps.Keys(rows)) {
-		want.WriteString(rows[name])
+		fmt.Fprintf(&want, "- `%s`: %s\n", rows[name].name, rows[name].help)
 	}
 	checkGenerated(t, "doc/metrics.md", want.String()+"\n")
 }
 
+// metric is a row of the list. Its name has the labels in braces.
+type metric struct{ name, help string }
+
 // addMetrics adds a row for each call of an httpd.Emitter in a file.
-func addMetrics(t *testing.T, file *ast.File, rows map[string]string) {
+func addMetrics(t *testing.T, file *ast.File, rows map[string]metric) {
 	t.Helper()
 	values := map[string]ast.Expr{} // the latest value of each constant and variable
 	text := func(x ast.Expr) string {
@@ -70,7 +81,17 @@ func addMetrics(t *testing.T, file *ast.File, rows map[string]string) {
 			if name == "" || help == "" || slices.Contains(labels, "") {
 				t.Errorf("package %s: the name, the help and the labels of the metric %q must be literals", file.Name, name)
 			}
-			rows[name] = fmt.Sprintf("| `%s` | %s | %s | %s |\n", name, strings.ToLower(method.Sel.Name), strings.Join(labels, ", "), help)
+			if (method.Sel.Name == "Counter") != strings.HasSuffix(name, "_total") {
+				t.Errorf("package %s: %s breaks the manual's rule that counters, and only they, end with _total", file.Name, name)
+			}
+			m := metric{name, help}
+			if len(labels) > 0 {
+				m.name += "{" + strings.Join(labels, ", ") + "}"
+			}
+			if method.Sel.Name == "Histogram" {
+				m.help += " A histogram."
+			}
+			rows[name] = m
 		}
 	}
 }

@@ -4,6 +4,7 @@ package manual
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/quorddb/quord/internal/redis/command"
@@ -15,8 +16,8 @@ const introduction = `# Commands
 Quord follows the commands, options and error texts of Redis 7.2, and has those that Redis 8.8 and Valkey 9.1 have added for the same types.
 It reports the version 7.4.0, which redis-py and Jedis require for their client-side caches. A [setting](configuration.md#settings-of-a-running-cluster) chooses another one.
 
-This page is generated from the command table. The notes name the differences from Redis, and [some commands are much slower](performance-collections.md#what-is-slow).
-COMMAND DOCS returns the purpose, syntax and complexity of every command. The page shows the syntax of [Quord's own](#commands-of-quord-alone).
+The notes name the differences from Redis, and [some commands are much slower](performance-collections.md#what-is-slow).
+COMMAND DOCS returns the purpose, syntax and complexity of every command.
 See also the [promises](consistency.md), the [limits](limits.md#commands) and the [errors](errors.md).
 `
 
@@ -94,20 +95,30 @@ func writeNames(b *strings.Builder, s section) {
 	for _, c := range s.commands() {
 		names = append(names, c.FullName())
 		if note, ok := differences[c.FullName()]; ok {
-			fmt.Fprintf(&notes, "| %s | %s |\n", shown([]string{c.FullName()}), note)
+			fmt.Fprintf(&notes, "- %s: %s\n", shown([]string{c.FullName()}), note)
 		}
 	}
 	fmt.Fprintf(b, "\n## %s\n%s.\n", s.title, shown(names))
 	if notes.Len() > 0 {
-		fmt.Fprintf(b, "\n| command | notes |\n|---|---|\n%s", &notes)
+		fmt.Fprintf(b, "\n%s", &notes)
 	}
 }
 
-// writeOwn writes a row for each command that Redis lacks.
+// ofVerbs are the commands that only the verbs of quord need. The page names them, and leaves their syntax to COMMAND DOCS.
+var ofVerbs = strings.Fields(`backup ca clients follow hints keyspace leaf leave ledger lookup recover remove replace ring
+	setting slowlog split standby status store token usage users writer`)
+
+// writeOwn writes a row for each command that Redis lacks and that programs may use, and then the names of the others.
 func writeOwn(b *strings.Builder) {
 	b.WriteString("\n## Commands of Quord alone\n| command | what it does |\n|---|---|\n")
+	var others []string
 	for _, c := range (section{group: ownGroup}).commands() {
+		if slices.Contains(ofVerbs, strings.TrimPrefix(c.Name, "quord.")) {
+			others = append(others, c.FullName())
+			continue
+		}
 		syntax := strings.ReplaceAll("`"+strings.Join(forms(c), "`<br>`")+"`", "|", `\|`)
 		fmt.Fprintf(b, "| %s | %s |\n", syntax, strings.TrimSpace(c.Summary+" "+differences[c.FullName()]))
 	}
+	fmt.Fprintf(b, "\nThe [verbs](verbs.md) send these commands, whose syntax COMMAND DOCS returns:\n%s.\n", shown(others))
 }
