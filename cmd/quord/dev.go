@@ -62,8 +62,8 @@ func (a *app) dev() *cobra.Command {
 		Use:   "dev",
 		Short: "Run a cluster on this machine, until Ctrl-C",
 		Long: "Start several nodes on loopback addresses and print how to connect. Ctrl-C stops all of them.\n" +
-			"Redis clients use --port and the following ports, nodes the same plus 10000, and HTTP the same plus 1000,\n" +
-			"cluster-aware Redis clients the same plus 2000. The Sentinels are at the same plus 3000, and name the same plus 4000.\n" +
+			"Redis clients use --port and the following ports. Add 1000 for HTTP, 2000 for cluster-aware clients, 3000 for the\n" +
+			"Sentinel, 4000 for the clients that a Sentinel sends on, and 10000 for other nodes.\n" +
 			"Without --dir the data is deleted at the end. With it, the next `quord dev --dir` continues with the same data.",
 		Example: "  quord dev --nodes 5 --dir ./ring",
 		Args:    args(cobra.NoArgs),

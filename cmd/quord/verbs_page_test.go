@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -35,7 +36,7 @@ func checkGenerated(t *testing.T, page, begin, end, want string) {
 func TestTheManualListsTheVerbs(t *testing.T) {
 	root := new(app).root()
 	p := verbsPage{usual: pflag.NewFlagSet("", pflag.ContinueOnError)}
-	for _, name := range []string{"del", "restore"} {
+	for _, name := range []string{"scan", "del", "restore"} {
 		verb, _, err := root.Find([]string{name})
 		if err != nil {
 			t.Fatal(err)
@@ -84,7 +85,7 @@ func verbsOf(root *cobra.Command, g *cobra.Group) []*cobra.Command {
 // verbsPage collects the text of doc/verbs.md.
 type verbsPage struct {
 	strings.Builder
-	usual *pflag.FlagSet // of `quord del` and `quord restore`, which have all flags that the page explains once for many verbs
+	usual *pflag.FlagSet // has the flags that the page explains once for many verbs
 }
 
 // connects reports whether f is one of the usual flags of a connection.
@@ -121,7 +122,7 @@ func (p *verbsPage) writeVerb(verb *cobra.Command) {
 	case verb.Long == "":
 		p.writeText(verb.Short + ".")
 	case guide != "":
-		first, _, _ := strings.Cut(verb.Long, "\n\n")
+		first := regexp.MustCompile(`\n\s`).Split(verb.Long, 2)[0]
 		p.writeText(first + "\n" + guide)
 	default:
 		p.writeText(strings.ReplaceAll(verb.Long, aboutS3, "The files may be in [S3 storage](backup.md#s3-storage)."))

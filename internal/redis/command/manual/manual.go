@@ -104,11 +104,11 @@ func writeNames(b *strings.Builder, s section) {
 	}
 }
 
-// ofVerbs are the commands that only the verbs of quord need. The page names them, and leaves their syntax to COMMAND DOCS.
-var ofVerbs = strings.Fields(`backup ca clients follow hints keyspace leaf leave ledger lookup recover remove replace ring
-	setting slowlog split standby status store token usage users writer`)
+// ofVerbs are the commands that only the verbs of quord need, and whose whole syntax COMMAND DOCS has. The page only names them.
+var ofVerbs = strings.Fields(`ca clients follow hints leaf leave lookup recover remove replace ring setting slowlog split standby
+	status store usage users writer`)
 
-// writeOwn writes a row for each command that Redis lacks and that programs may use, and then the names of the others.
+// writeOwn writes a row for each command that Redis lacks, but only the names of ofVerbs.
 func writeOwn(b *strings.Builder) {
 	b.WriteString("\n## Commands of Quord alone\n| command | what it does |\n|---|---|\n")
 	var others []string
