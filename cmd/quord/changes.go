@@ -27,7 +27,7 @@ func (a *app) changes() *cobra.Command {
 		Use:   "changes SRC",
 		Short: "List the changes in an archive, to find the moment for a restore",
 		Long: "List the changes that `quord backup --follow` has written to SRC: the latest ones, or those from --since on. It needs no cluster.\n" +
-			"From format 7 on, a DEL tells if its key has expired or was evicted.\n" +
+			"A DEL tells if its key has expired or was evicted.\n" +
 			"`quord restore --at POSITION` restores the moment just before a change.\n" + aboutTime + "\n\n" + aboutS3,
 		Example: "  quord changes /var/backups/quord --command flushall,flushdb\n  quord changes /var/backups/quord --match user:7 --since \"2 hours ago\"",
 		Args:    args(cobra.ExactArgs(1)),

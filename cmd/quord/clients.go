@@ -17,8 +17,8 @@ func (a *app) clients() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "clients",
 		Short: "Who is connected to any node",
-		Long: "Show the connections of all nodes: first in groups with the same host, user, name and library, then those that have sent the\n" +
-			"most commands. Before these come the groups that cost the most now, in commands, bytes and work, also by closed connections.\n" +
+		Long: "Show the clients of all nodes: the groups that cost the most now, all groups, and the connections with the most commands.\n" +
+			"A group has the same host, user, name and library.\n" +
 			"The exit code is 1 if a node has not answered.",
 		Example: "  quord clients --addr 10.0.0.1:6379\n  quord clients --count 100 --json",
 		Args:    args(cobra.NoArgs),

@@ -208,8 +208,8 @@ func (a *app) keyspaceDelete() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "delete [PREFIX]",
 		Short: "End the policies of a keyspace",
-		Long: "The keys with the prefix, or of the database, are treated like all others again. Keys that exist and would need another\n" +
-			"slot move, as for `quord keyspace set`. This also releases a prefix that the cluster has learned to keep together.",
+		Long: "The keys with the prefix, or of the database, are treated like all others again. If they were kept together, they move\n" +
+			"to their usual slots. This also releases a prefix that the cluster has learned to keep together.",
 		Example: "  quord keyspace delete sess:\n  quord keyspace delete --db 3 --dry-run",
 	}
 	a.changeKeyspace(cmd, "DELETE", &limitChange{deletes: true}, func() ([]any, error) { return nil, nil })

@@ -14,10 +14,8 @@ func (a *app) ring() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "ring",
 		Short: "Nodes in ring order, and the largest and busiest tablets",
-		Long: "Show the nodes in ring order: state, zone, tokens, how many tablets each leads and holds, and version. Then show the tablets, with\n" +
-			"their size, the keys that clients read and the commands with which they write per second, the part of one core that\n" +
-			"this takes on the leader, and splits in progress. Of many tablets, only the largest and busiest ones are shown; --json\n" +
-			"lists all.",
+		Long: "Show the nodes in ring order, and then the tablets with their sizes, their reads and writes per second, and their work as a\n" +
+			"share of one core. Of many tablets, only the largest and busiest ones are shown; --json lists all.",
 		Example: "  quord ring --addr 10.0.0.1:6379",
 		Args:    args(cobra.NoArgs),
 	}

@@ -23,8 +23,8 @@ func (a *app) slowlog() *cobra.Command {
 		Use:   "slowlog",
 		Short: "The slow commands of all nodes",
 		Long: "Show the latest entries of the slow logs of all nodes. A command is slow from `slowlog-log-slower-than` on, by default 10 ms.\n" +
-			"TOOK is the time until the reply, and WORK about the part of it in which the command was evaluated. The culprits come first:\n" +
-			"the commands that have not only waited.\n" +
+			"TOOK is the time until the reply, and WORK an estimate of the processor time. The culprits come first:\n" +
+			"the commands that were slow by their own work.\n" +
 			"Arguments are hidden unless the user may read the command's keys. The exit code is 1 if a node has not answered.",
 		Example: "  quord slowlog --addr 10.0.0.1:6379\n  quord slowlog --slowest --count 5",
 		Args:    args(cobra.NoArgs),

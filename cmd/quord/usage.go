@@ -20,8 +20,8 @@ func (a *app) usage() *cobra.Command {
 		Use:   "usage [PREFIX]",
 		Short: "Keys and bytes by prefix, as a tree",
 		Long: "Show which prefixes hold the keys and bytes of the cluster, as far as the user may read them. Bytes are those of MEMORY USAGE:\n" +
-			"one replica, before compression. Of more than --sample keys a sample is measured, and the figures are estimates; they are rough\n" +
-			"in a row with few measured keys. The exit code is 1 if a tablet has not answered.",
+			"one replica, before compression. Beyond --sample keys, the figures are estimates.\n" +
+			"The exit code is 1 if a tablet has not answered.",
 		Example: "  quord usage --addr 10.0.0.1:6379\n  quord usage cache: --depth 2 --db 0",
 		Args:    args(cobra.MaximumNArgs(1)),
 	}

@@ -36,7 +36,7 @@ func checkGenerated(t *testing.T, page, begin, end, want string) {
 func TestTheManualListsTheVerbs(t *testing.T) {
 	root := new(app).root()
 	p := verbsPage{usual: pflag.NewFlagSet("", pflag.ContinueOnError)}
-	for _, name := range []string{"scan", "del", "restore"} {
+	for _, name := range []string{"scan", "remove", "restore"} {
 		verb, _, err := root.Find([]string{name})
 		if err != nil {
 			t.Fatal(err)
@@ -54,7 +54,8 @@ func TestTheManualListsTheVerbs(t *testing.T) {
 	}
 	p.WriteString("\n## Flags of a connection\nAll verbs that ask a node have these flags.\n")
 	p.writeFlags(p.usual, p.connects)
-	p.WriteString("\n## Other common flags\nThe first line of a verb shows whether it has these flags.\n")
+	fmt.Fprintf(&p, "\n## Other common flags\nThe first line of a verb shows whether it has these flags, except for `--json`. That is only missing from %s.\n",
+		strings.Join(withoutJSON(root), ", "))
 	p.writeFlags(p.usual, p.common)
 	for _, g := range groups {
 		fmt.Fprintf(&p, "\n## %s\n", strings.TrimSuffix(g.Title, ":"))
@@ -82,6 +83,17 @@ func verbsOf(root *cobra.Command, g *cobra.Group) []*cobra.Command {
 	return slices.DeleteFunc(slices.Clone(root.Commands()), func(verb *cobra.Command) bool { return verb.GroupID != g.ID })
 }
 
+// withoutJSON returns the names of the verbs below parent that lack --json, each in backquotes.
+func withoutJSON(parent *cobra.Command) (names []string) {
+	for _, verb := range parent.Commands() {
+		if !verb.HasSubCommands() && verb.Flags().Lookup("json") == nil {
+			names = append(names, "`"+strings.TrimPrefix(verb.CommandPath(), "quord ")+"`")
+		}
+		names = append(names, withoutJSON(verb)...)
+	}
+	return names
+}
+
 // verbsPage collects the text of doc/verbs.md.
 type verbsPage struct {
 	strings.Builder
@@ -95,6 +107,9 @@ func (p *verbsPage) connects(f *pflag.Flag) bool {
 
 // common reports whether f is one of the other flags that several verbs have, with its usual meaning.
 func (p *verbsPage) common(f *pflag.Flag) bool {
+	if f.Name == "dry-run" {
+		return strings.HasPrefix(f.Usage, "only show ")
+	}
 	names := []string{"identity", "into-db", "into-prefix", "json", "match", "no-indexes", "yes"}
 	return slices.Contains(names, f.Name) && f.Usage == p.usual.Lookup(f.Name).Usage
 }
@@ -104,19 +119,20 @@ var guides = map[string]string{
 	"quord import":       "[Migrating](migrating.md) describes the files of Redis, and the copy from a running server.",
 	"quord keyspace set": "[Keyspaces](keyspaces.md) describes the policies.",
 	"quord redis-server": "[In the place of redis-server](redis-server.md) describes its settings and its files.",
+	"quord replace":      "NODE and the failures are as for [remove](#quord-remove).",
 	"quord set":          "see [the settings of a running cluster](configuration.md#settings-of-a-running-cluster).",
 }
 
 func (p *verbsPage) writeVerb(verb *cobra.Command) {
 	fmt.Fprintf(p, "\n### %s\n", verb.CommandPath())
-	if !verb.HasSubCommands() || verb.HasFlags() {
-		fmt.Fprintf(p, "    %s", strings.TrimSuffix(verb.UseLine(), " [flags]"))
-		verb.Flags().VisitAll(func(f *pflag.Flag) {
-			if p.common(f) {
-				fmt.Fprintf(p, " [--%s]", f.Name)
-			}
-		})
-		p.WriteString("\n\n")
+	usage := strings.TrimSuffix(verb.UseLine(), " [flags]")
+	verb.Flags().VisitAll(func(f *pflag.Flag) {
+		if p.common(f) && f.Name != "json" {
+			usage += " [--" + f.Name + "]"
+		}
+	})
+	if usage != verb.CommandPath() {
+		fmt.Fprintf(p, "    %s\n\n", usage)
 	}
 	switch guide := guides[verb.CommandPath()]; {
 	case verb.Long == "":
@@ -125,7 +141,7 @@ func (p *verbsPage) writeVerb(verb *cobra.Command) {
 		first := regexp.MustCompile(`\n\s`).Split(verb.Long, 2)[0]
 		p.writeText(first + "\n" + guide)
 	default:
-		p.writeText(strings.ReplaceAll(verb.Long, aboutS3, "The files may be in [S3 storage](backup.md#s3-storage)."))
+		p.writeText(strings.ReplaceAll(verb.Long, aboutS3, ""))
 	}
 	if verb.Name() == "serve" {
 		p.WriteString("\n[Configuration](configuration.md) has its flags.\n")

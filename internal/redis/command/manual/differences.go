@@ -90,8 +90,7 @@ var differences = map[string]string{
 	"quord.session":     "See [levels of reads](consistency.md#levels-of-reads).",
 	"quord.put":         "With W, returns the number of replicas that have the write. See [writes on more replicas](consistency.md#writes-on-more-replicas).",
 	"quord.changes":     "See [the feed of changes](history.md).",
-	"quord.setting":     "See [the settings](configuration.md#settings-of-a-running-cluster).",
-	"quord.attempt": "For tools that repeat their writes. BEGIN returns a new attempt, and JOIN adds a connection to it. BEGIN needs a majority of every tablet. " +
-		"Writes of the job's earlier attempts then answer SUPERSEDED. Such a connection reads at the leaders and writes no hints. " +
+	"quord.attempt": "BEGIN needs a majority of every tablet. " +
+		"A refused write answers SUPERSEDED. A connection in an attempt reads at the leaders and writes no hints. " +
 		"Its commands on different tablets have no order, and cannot form a transaction.",
 }
