@@ -54,7 +54,7 @@ func TestTheManualListsTheVerbs(t *testing.T) {
 	}
 	p.WriteString("\n## Flags of a connection\nAll verbs that ask a node have these flags.\n")
 	p.writeFlags(p.usual, p.connects)
-	fmt.Fprintf(&p, "\n## Other common flags\nThe first line of a verb shows whether it has these flags, except for `--json`. That is only missing from %s.\n",
+	fmt.Fprintf(&p, "\n## Other common flags\nAll verbs have `--json`, except %s.\nThe first line of a verb shows which of the other flags it has.\n",
 		strings.Join(withoutJSON(root), ", "))
 	p.writeFlags(p.usual, p.common)
 	for _, g := range groups {
