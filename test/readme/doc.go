@@ -12,5 +12,6 @@
 // on the page's ports.
 //
 // If an output advises a command ("run `quord remove c3b6fd34`") and the page runs it later, the test does as a reader
-// would: it takes the command from the real output, with the real identifier.
+// would: it takes the command from the real output, with the real identifier. The same holds for a position that
+// `quord changes` shows and `--at` takes.
 package readme

@@ -58,6 +58,8 @@ func TestReadme(t *testing.T) { follow(t, "README.md", "") }
 
 func TestRecipes(t *testing.T) { follow(t, "doc/recipes.md", t.TempDir()) }
 
+func TestSharing(t *testing.T) { follow(t, "doc/sharing.md", t.TempDir()) }
+
 // The guides export QUORD_PASSWORD, so a reader may believe that it protects the nodes of a trial.
 func TestDevSaysThatItHasNoPassword(t *testing.T) {
 	short.Skip(t, short.Program)
@@ -146,7 +148,7 @@ func newShell(t *testing.T, dir string) *shell {
 	path := bin + string(os.PathListSeparator) + os.Getenv("PATH")
 	// A node refuses the variables of the tests, such as QUORD_BINARY, as unknown settings.
 	env := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "QUORD_") })
-	return &shell{dir: dir, env: append(env, "PATH="+path, "TMPDIR="+t.TempDir()), words: words}
+	return &shell{dir: dir, env: append(env, "PATH="+path, "TMPDIR="+t.TempDir(), "TZ=UTC"), words: words}
 }
 
 func (s *shell) command(ctx context.Context, text string) *exec.Cmd {
@@ -171,15 +173,14 @@ func (s *shell) run(t *testing.T, c Command) []string {
 	return strings.Split(strings.TrimRight(string(out), "\n"), "\n")
 }
 
-// check runs a command and compares its output with the page. It repeats `quord status` until that matches, because the
-// status trails events: a killed node, for one, is marked down only after some seconds.
+// check runs a command and compares its output with the page. It repeats a command that trails events until that matches.
 func (s *shell) check(t *testing.T, c Command) {
 	t.Helper()
 	deadline, tick := time.Now().Add(30*time.Second), time.NewTicker(200*time.Millisecond)
 	defer tick.Stop()
 	got := s.run(t, c)
 	for !Match(c.Want, got) {
-		if !strings.HasPrefix(c.Text, "quord status") || time.Now().After(deadline) {
+		if !trails(c.Text, got) || time.Now().After(deadline) {
 			t.Fatalf("line %d: $ %s\nprints\n  %s\nbut the page shows\n  %s", c.Line, c.Text,
 				strings.Join(got, "\n  "), strings.Join(c.Want, "\n  "))
 		}
@@ -189,6 +190,16 @@ func (s *shell) check(t *testing.T, c Command) {
 	if shown := Advice(c.Want); shown != "" {
 		s.words = append(s.words, shown, Advice(got))
 	}
+	if shown := Position(c.Want); shown != "" {
+		s.words = append(s.words, "--at "+shown, "--at "+Position(got))
+	}
+}
+
+// trails reports whether the output of a command may still change by itself. A killed node is marked down only after some
+// seconds, an archive gets a change after a second, and a server that was just started may not listen yet.
+func trails(command string, output []string) bool {
+	return strings.HasPrefix(command, "quord status") || strings.HasPrefix(command, "quord changes") ||
+		strings.HasPrefix(output[0], "Could not connect to Redis")
 }
 
 // background starts a command and waits until it has printed the expected output. At the end of the test it interrupts

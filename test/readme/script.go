@@ -48,11 +48,19 @@ func Parse(document string) ([]Command, error) {
 	return commands, nil
 }
 
-var advice = regexp.MustCompile("run `([^`]+)`")
+var (
+	advice   = regexp.MustCompile("run `([^`]+)`")
+	position = regexp.MustCompile(`UTC +(\d+-\d+) `)
+)
 
 // Advice returns the first command that an output tells its reader to run, or "" if there is none.
-func Advice(output []string) string {
-	found := advice.FindStringSubmatch(strings.Join(output, "\n"))
+func Advice(output []string) string { return first(advice, output) }
+
+// Position returns the position of the first change that `quord changes` lists, or "" if there is none.
+func Position(output []string) string { return first(position, output) }
+
+func first(pattern *regexp.Regexp, output []string) string {
+	found := pattern.FindStringSubmatch(strings.Join(output, "\n"))
 	if found == nil {
 		return ""
 	}
