@@ -110,7 +110,7 @@ func (t *Table) clearBranch(b *branch, rank uint64) {
 	t.bytes.Add(-size)
 }
 
-// drop removes the keys of a leaf that goes accepts. rank is one of its branch, whose lock the caller holds.
+// drop removes the keys of a leaf that goes accepts, and frees its garbage. rank is one of its branch, whose lock the caller holds.
 func (t *Table) drop(b *branch, l *leaf, rank uint64, goes func(c *cell) bool) {
 	before, keys := l.bytes(), l.len
 	for i := range l.cells {
@@ -121,10 +121,10 @@ func (t *Table) drop(b *branch, l *leaf, rank uint64, goes func(c *cell) bool) {
 		}
 	}
 	switch {
+	case l.garbage > l.size/8: // also if no key goes now, because the room of vanished keys would stay for good
+		*l = l.part(l.below, l.last())
 	case l.len == keys:
 		return
-	case l.len == 0 || l.garbage > l.size/8:
-		*l = l.part(l.below, l.last())
 	default:
 		l.resize(l.homes)
 	}

@@ -325,6 +325,9 @@ func (t *Table) remove(key []byte, onlyNeedless bool) {
 	t.save(rank, v)
 	before := l.bytes()
 	l.close(i)
+	if l.len == 0 && !onlyNeedless { // Shed visits only the branches that a Write has put a version in
+		*l = l.part(l.below, l.last())
+	}
 	t.keys.Add(-1)
 	t.bytes.Add(b.tidy(l) - before)
 }

@@ -113,6 +113,57 @@ func TestADeletionFreesTheValue(t *testing.T) {
 	}
 }
 
+// The room of keys that have gone counts against the memory for values. If it stayed, it would push out the keys that are in use.
+func TestTheRoomOfGoneKeysIsFreed(t *testing.T) {
+	const slots = 256
+	value := make([]byte, 100)
+	key := func(slot, k int) []byte { return []byte{0x80, 0, byte(slot), byte(k)} }
+	checkpoint := func(table *Table, write uint64) {
+		floor := table.Floor()
+		table.Release(table.Capture(write))
+		table.Shed(floor)
+	}
+	for _, kind := range []residence.Kind{residence.Kept, residence.Passing, residence.Timed} {
+		for _, c := range []struct {
+			name    string
+			staying int
+			vanish  bool
+		}{
+			{name: "all keys vanish", vanish: true},
+			{name: "one key stays", staying: 1, vanish: true},
+			{name: "the keys get long values after their checkpoint"},
+		} {
+			table, want := New(func(byte) residence.Kind { return kind }), New(func(byte) residence.Kind { return kind })
+			want.makePage(key(0, 0))
+			for slot := range slots {
+				for k := range 6 {
+					if table.Put(key(slot, k), value, 1, true); k < c.staying {
+						want.Put(key(slot, k), value, 1, true)
+					}
+				}
+			}
+			if !c.vanish {
+				checkpoint(table, 1)
+			}
+			for slot := range slots {
+				for k := c.staying; k < 6; k++ {
+					if c.vanish {
+						table.Delete(key(slot, k), 2)
+						table.Settle(key(slot, k))
+					} else {
+						table.Remove(key(slot, k))
+					}
+				}
+			}
+			checkpoint(table, 2)
+			checkpoint(want, 2)
+			if table.Len() != want.Len() || table.Bytes() > want.Bytes() {
+				t.Errorf("kind %d, %s: %d keys take %d bytes; want %d and %d", kind, c.name, table.Len(), table.Bytes(), want.Len(), want.Bytes())
+			}
+		}
+	}
+}
+
 // A window keeps its versions through an overwrite, an eviction and a flush, and their memory counts until it is closed.
 func TestAWindowKeepsItsVersions(t *testing.T) {
 	table := newTable()
