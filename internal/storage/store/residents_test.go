@@ -236,10 +236,18 @@ func valueMetrics(t *testing.T, s *store.Store) valuecache.Metrics {
 	return m.Values
 }
 
-// Written and read keys together stay within the memory for values. A flood of new keys evicts no key that is in use, keys that are only
+// Written and read keys together stay within the memory for values. A flood of writes spares the keys that are in use, keys that are only
 // read get the room of unused ones, and a flush returns the memory.
 func TestResidentsShareTheMemoryOfTheCache(t *testing.T) {
-	const limit, hot, step = 2 << 20, 500, 2000
+	const hot = 500
+	t.Run("new keys", func(t *testing.T) { residentsShareTheMemory(t, true, hot, 0) })
+	// An overwritten key counts as used, so the first sweep cannot tell it from the keys in use, and evicts some of those. They move to the
+	// cache of values. There a shard may lose them once more, in any round that leaves it no spare room. So the bound is for all rounds.
+	t.Run("overwrites", func(t *testing.T) { residentsShareTheMemory(t, false, hot, hot/2) })
+}
+
+func residentsShareTheMemory(t *testing.T, isNew bool, hot int, mostMisses uint64) {
+	const limit, step = 2 << 20, 2000
 	h := newHarness(t, store.Config{ValueCacheBytes: limit, Residence: store.MixedResidence})
 	defer h.Close()
 	s, value := h.store, strings.Repeat("v", 200)
@@ -249,10 +257,11 @@ func TestResidentsShareTheMemoryOfTheCache(t *testing.T) {
 			t.Fatalf("the values take %d bytes, and the limit is %d; %v", valueMetrics(t, s).Bytes, limit, err)
 		}
 	}
+	var misses uint64
 	for from := 0; from < 20*step; from += step {
-		applyAndWait(t, s, true, hashedSets(from, from+step, value, true)...)
-		if n := missesOf(t, s, 0, hot); n > 0 {
-			t.Fatalf("%d of the keys in use are evicted by %d others", n, from)
+		applyAndWait(t, s, true, hashedSets(from, from+step, value, isNew)...)
+		if misses += missesOf(t, s, 0, hot); misses > mostMisses {
+			t.Fatalf("%d of the keys in use are evicted by %d others", misses, from)
 		}
 		checkpoint()
 	}
