@@ -14,6 +14,8 @@ import (
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/selection"
 	"github.com/quorddb/quord/internal/cli/target"
+	"github.com/quorddb/quord/internal/front/auth"
+	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/record"
 )
@@ -73,6 +75,9 @@ func (b *Backup) Restore(ctx context.Context, node client.Login, o RestoreOption
 	}
 	if err == nil && content.sketch != "" {
 		err = r.format.Require(format.Sketches, "the sketch at the "+content.sketch)
+	}
+	if err == nil && o.Users {
+		err = r.checkUsers(content)
 	}
 	if err == nil {
 		err = r.checkRoom(ctx, content)
@@ -333,6 +338,20 @@ func CountKeys(ctx context.Context, c *target.Quord) (keys int64, err error) {
 		keys += n
 	}
 	return keys, err
+}
+
+// checkUsers returns an error if the format of the cluster cannot store a user of the content.
+func (r *restoring) checkUsers(c *Content) (err error) {
+	users, _ := command.RuleTable().ParseFile(c.users, auth.HashLike) // a newer node may know further rules
+	for _, u := range users {
+		if u.Limits != nil {
+			err = cmp.Or(err, r.format.Require(format.UserLimits, fmt.Sprintf("the limit of the user %q (--users)", u.Name)))
+		}
+		if u.RestrictsDatabases() {
+			err = cmp.Or(err, r.format.Require(format.DatabaseRules, fmt.Sprintf("the rule about databases of the user %q (--users)", u.Name)))
+		}
+	}
+	return err
 }
 
 // checkRoom returns an error if the limits of the cluster are too low for the content.

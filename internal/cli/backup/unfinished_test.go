@@ -17,6 +17,7 @@ import (
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/pattern"
 	"github.com/quorddb/quord/internal/cli/selection"
+	"github.com/quorddb/quord/internal/redis/parts"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/redis/search/catalog"
 )
@@ -196,6 +197,31 @@ func TestARepeatedRestoreOfSomeKeysStoresThemAll(t *testing.T) {
 		c.locked(func() {
 			if len(c.keys) != 4 {
 				t.Errorf("after the writes of %s, the cluster has %v", name, slices.Sorted(maps.Keys(c.keys)))
+			}
+		})
+	}
+}
+
+// A restore whose users the cluster would refuse says so before it writes a key.
+func TestARestoreChecksItsUsersFirst(t *testing.T) {
+	for _, story := range []struct {
+		format format.Number
+		users  bool
+		want   string
+		keys   int
+	}{
+		{format.UserLimits.Since - 1, true, `the limit of the user "u"`, 0},
+		{format.UserLimits.Since - 1, false, "1 stored", 1},
+		{format.UserLimits.Since, true, "1 stored", 1},
+	} {
+		c := newTarget(t)
+		c.locked(func() { c.format, c.place = story.format, t.TempDir() })
+		users := parts.Item{Kind: parts.UsersItem, Body: []byte("user u on\nlimit u maxclients 5 maxwork 0%\n")}
+		must(t, writeFiles(newBackup(bucket.Dir(c.place), 0, ownCluster), nil, users, listPart("a1", 0, true, "x")))
+		got := c.try(RestoreOptions{Users: story.users})
+		c.locked(func() {
+			if !strings.Contains(got, story.want) || len(c.keys) != story.keys {
+				t.Errorf("%+v: %d keys after: %s", story, len(c.keys), got)
 			}
 		})
 	}
