@@ -26,10 +26,19 @@ const (
 
 // place is the part of a session that counts against the limits of connections. Only the session changes it, under Server.mu.
 type place struct {
-	user     *users.Account // among whose connections it counts, or nil
-	spare    bool           // the session is among Server.spares
-	operates bool           // it has sent the command of an operator
+	user  *users.Account // among whose connections it counts, or nil
+	spare bool           // the session is among Server.spares
+	rank  rank           // among the spare ones
 }
+
+// rank orders the spare connections. The lowest one makes room first.
+type rank uint8
+
+const (
+	ordinary   rank = iota
+	mayOperate      // its user has the right to an administrative command; programs often share such a user
+	operates        // it has also sent the command of an operator
+)
 
 // isOperators reports whether a command is one of an operator.
 func isOperators(spec *eval.Spec) bool {
@@ -39,18 +48,12 @@ func isOperators(spec *eval.Spec) bool {
 // isFull reports whether all places of the node are taken. s.mu is held.
 func (s *Server) isFull() bool { return len(s.sessions)-len(s.spares) >= s.cfg.MaxClients }
 
-// addSpare makes a session a spare one. It returns the session that has to make room, or nil: the one that is idle longest, and an
-// operator's only if there is no other. The caller calls its displace after releasing s.mu, which is held.
+// addSpare makes a session a spare one. It returns the session that has to make room, or nil: of those with the lowest rank, the
+// one that is idle longest. The caller calls its displace after releasing s.mu, which is held.
 func (s *Server) addSpare(c *session) (displaced *session) {
 	if len(s.spares) == maxSpares {
 		displaced = slices.MinFunc(s.spares, func(a, b *session) int {
-			switch {
-			case a.place.operates == b.place.operates:
-				return cmp.Compare(a.active.Load(), b.active.Load())
-			case a.place.operates:
-				return 1
-			}
-			return -1
+			return cmp.Or(cmp.Compare(a.place.rank, b.place.rank), cmp.Compare(a.active.Load(), b.active.Load()))
 		})
 		s.removeSession(displaced)
 	}
@@ -90,11 +93,13 @@ func (c *session) takePlace() (problem string) {
 	case c.place.user == user:
 		return ""
 	case c.place.spare && s.isFull():
+		c.rankByRights()
 		return errFull
 	case limit > 0 && s.placesOf[user] >= limit:
 		if !c.place.spare {
 			displaced = s.addSpare(c)
 		}
+		c.rankByRights()
 		return fmt.Sprintf("%s: the user may have %d connections at this node (`quord users limit`)", errFull, limit)
 	case c.place.spare:
 		s.dropSpare(c)
@@ -102,6 +107,15 @@ func (c *session) takePlace() (problem string) {
 	c.place = place{user: user}
 	s.placesOf[user]++
 	return ""
+}
+
+// rankByRights gives a spare session the rank that its user allows. Server.mu is held.
+func (c *session) rankByRights() {
+	if slices.ContainsFunc(c.rights.now().Selectors, c.srv.allowsOperating) {
+		c.place.rank = max(c.place.rank, mayOperate)
+	} else {
+		c.place.rank = ordinary
+	}
 }
 
 // leavePlace frees the session's place among the connections of its user. Only the session calls it. Server.mu is held.
@@ -118,7 +132,7 @@ func (c *session) leavePlace() {
 // placeAfterLogin is takePlace for AUTH and HELLO. It refuses a user beyond its own limit, unless that may be an operator.
 func (c *session) placeAfterLogin() (problem string) {
 	problem = c.takePlace()
-	if problem == "" || problem == errFull || slices.ContainsFunc(c.rights.now().Selectors, c.srv.allowsOperating) {
+	if problem == "" || problem == errFull || c.place.rank >= mayOperate {
 		return ""
 	}
 	c.turnAway()
@@ -148,7 +162,9 @@ func (c *session) lacksPlace(b *batch, k *call) bool {
 	case isOperators(spec):
 		c.srv.mu.Lock()
 		defer c.srv.mu.Unlock()
-		c.place.operates = true
+		if c.place.rank == mayOperate {
+			c.place.rank = operates
+		}
 		return false
 	}
 	c.turnAway()
