@@ -147,6 +147,15 @@ func (l *Limiter) End(t *Turn, work, now time.Duration) {
 	l.settle(t, work, now)
 }
 
+// Rest settles the work so far of a granted turn whose pipeline waits for data. End follows, with the further work.
+func (l *Limiter) Rest(t *Turn, work, now time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	overdraws := t.overdraws
+	l.settle(t, work, now)
+	t.overdraws = overdraws
+}
+
 // Withdraw ends a turn, granted or not, whose pipeline has not begun.
 func (l *Limiter) Withdraw(t *Turn, now time.Duration) {
 	l.mu.Lock()

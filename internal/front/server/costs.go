@@ -13,6 +13,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/worklog"
 	"github.com/quorddb/quord/internal/serving/hot"
+	"github.com/quorddb/quord/internal/serving/pipeline"
 )
 
 // timing says how a command counts in the latency. A batch has the highest timing of its commands.
@@ -82,7 +83,7 @@ func (a *askedCommands) take(entries worklog.Entries) (work int64) {
 
 // findWork sets the work of the calls that the batch has executed, and returns the sum. Work is an estimate, so neither exceeds took.
 func (c *session) findWork(b *batch, took time.Duration) (sum time.Duration) {
-	b.worked = c.srv.cfg.Work.AppendSince(b.worked[:0], b.workBefore)
+	b.worked, b.late = c.srv.cfg.Work.AppendSince(b.worked[:0], b.workBefore), 0
 	asked := c.asked.take(b.worked)
 	if len(b.worked) == 0 {
 		return 0
@@ -98,6 +99,24 @@ func (c *session) findWork(b *batch, took time.Duration) (sum time.Duration) {
 	}
 	c.work.Add(min(whole, max(int64(sum), time.Now().UnixNano()-c.active.Load()))) // took lacks a command such as KEYS if another follows it
 	return sum
+}
+
+// finishLate is batch.finish after findWork.
+func (b *batch) finishLate(c pipeline.Call) {
+	start := time.Now()
+	b.finish(c)
+	b.worked, b.late = b.srv.cfg.Work.AppendSince(b.worked[:0], b.workBefore), b.late+time.Since(start)
+}
+
+// findLateWork sets the work of a call that finishLate may have executed. The sum does not exceed the time that this took.
+func (c *session) findLateWork(b *batch, k *call) {
+	if k.work > 0 || k.kind != plannedCall || len(b.worked) == 0 {
+		return
+	}
+	b.plan.EachSent(k.planned, func(cmd *request.Command) { k.work += time.Duration(b.worked.Find(cmd, nil)) })
+	k.work = min(k.work, b.late)
+	b.late -= k.work
+	c.work.Add(int64(k.work))
 }
 
 // countCost counts a call that the sampler of costs has picked for the hot keys.

@@ -29,6 +29,9 @@ func (c *session) emit(b *batch, start time.Time) error {
 	for i := range b.calls {
 		k := &b.calls[i]
 		reply, value := c.replyOf(b, k)
+		if b.late > 0 {
+			c.findLateWork(b, k)
+		}
 		if c.trail != nil {
 			c.trail.ended(k, reply)
 		}
@@ -111,7 +114,7 @@ func (c *session) replyOf(b *batch, k *call) (reply, value []byte) {
 		// That may take long, so the replies that are ready go first. An error shows again at the next write.
 		_ = c.flush(b)
 		c.endWriting()
-		b.finish(k.planned)
+		b.finishLate(k.planned)
 		reply, value = b.plan.Answer(k.planned)
 	}
 	if reply == nil {

@@ -46,7 +46,7 @@ func (c *session) planWaiting(b *batch, k *call, spec *eval.Spec, cmd resp.Comma
 
 // followsTry reports whether a command may join a batch that is a try.
 func (c *session) followsTry(b *batch, cmd resp.Command) bool {
-	if cmd.Oversize > 0 {
+	if cmd.Oversize > 0 || c.turn.endsPiece(len(b.calls)) {
 		return false
 	}
 	spec, _ := command.Check(cmd.Args, nil)

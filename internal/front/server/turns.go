@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"hash/maphash"
@@ -12,6 +13,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/acl"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/redis/worklog"
 	"github.com/quorddb/quord/internal/serving/blocking"
 	"github.com/quorddb/quord/internal/serving/fanout"
 )
@@ -20,13 +22,19 @@ import (
 // data, and pays when it has the replies. A transaction waits at EXEC, so it runs wholly or not at all.
 
 const (
-	// maxTurnWait is how long a command waits for its turn, unless it is a blocking one. Ruby's redis-client gives up after a second, and
-	// Jedis after two.
+	// maxTurnWait bounds the sum of a pipeline's waits for turns, without those of blocking commands. Ruby's redis-client gives up
+	// after a second, and Jedis after two. go-redis then sends the whole pipeline again.
 	maxTurnWait = 800 * time.Millisecond
 	// lookEvery is how often a blocking command that waits for its turn checks whether its client is still there.
 	lookEvery = time.Second
+	// overdrawEvery is how often such a command tries to overdraw after its timeout.
+	overdrawEvery = 100 * time.Millisecond
 	// A pipeline needs a further turn when it has used the user's share of oneTurn. Otherwise an endless one would escape the limit.
 	oneTurn = 250 * time.Millisecond
+	// The work log keeps few entries, so a batch on a turn runs in pieces of leastPiece calls. A piece with less work than cheapPiece
+	// doubles the size of the next one, so that cheap writes need few rounds of Raft.
+	leastPiece = 64
+	cheapPiece = leastPiece / 2 * worklog.Least
 )
 
 // errHeld ends a wait for a turn that has taken too long.
@@ -40,6 +48,8 @@ type turn struct {
 	before  report.Counts  // of the session when the batch began
 	left    time.Duration  // the work that further batches of the pipeline may do
 	waited  time.Duration  // by the current blocking command
+	held    time.Duration  // the sum that maxTurnWait bounds
+	extra   int            // the calls beyond leastPiece that the current piece may have
 	refused bool           // the pipeline has got no turn
 }
 
@@ -51,13 +61,19 @@ func isHeld(e *entry) bool {
 // awaitTurn waits until the user's limit allows the last call of the batch. It returns the call, and false if that has its reply already.
 func (c *session) awaitTurn(b *batch, k *call, args [][]byte) (*call, bool) {
 	t, isExec := &c.turn, k.entry.name == "exec"
-	if t.limiter != nil || !k.entry.held || c.transaction.open != isExec || c.transaction.refused {
+	if !k.entry.held || c.transaction.open != isExec || c.transaction.refused {
 		return k, true
 	}
-	if b.plan.Tries() { // the limit has come after the first command of the try
+	if b.plan.Tries() { // its first command has the turn, or has come before the limit
 		return k, true
 	}
-	limiter, longest, blocks := &c.rights.account.Load().Limiter, maxTurnWait, false
+	if t.limiter != nil {
+		if t.endsPiece(len(b.calls) - 1) {
+			k = c.finishPiece(b)
+		}
+		return k, true
+	}
+	limiter, longest, blocks := &c.rights.account.Load().Limiter, maxTurnWait-t.held, false
 	if t.refused = t.refused && c.pipeline.Failed(); t.refused {
 		c.refuseHeld(b, k)
 		return k, false
@@ -68,7 +84,7 @@ func (c *session) awaitTurn(b *batch, k *call, args [][]byte) (*call, bool) {
 	}
 	if k.entry.spec.Blocking != nil {
 		if timeout, waits := k.entry.spec.Blocking.Timeout(args); waits {
-			longest, blocks = timeout, true
+			longest, blocks = cmp.Or(timeout, quota.Never), true
 		}
 	}
 	if t.Wake == nil {
@@ -78,14 +94,23 @@ func (c *session) awaitTurn(b *batch, k *call, args [][]byte) (*call, bool) {
 	var err error
 	if granted, _ := limiter.Ask(&t.Turn, c.kindOf(k.entry, args), b.Now()); !granted {
 		k = c.finishBeforeExec(b)
-		err = c.waitForTurn(b, limiter, longest, blocks)
+		if blocks {
+			err = c.prepareHold(b, k.entry.spec, args)
+		}
+		if err == nil {
+			err = c.waitForTurn(b, limiter, longest, blocks)
+		}
+		if err != nil {
+			limiter.Withdraw(&t.Turn, b.Now())
+			t.left = 0
+		}
 	}
 	switch {
 	case err == nil:
 		t.limiter, t.prepaid, t.before = limiter, true, c.counts()
 		t.before.Bytes -= int64(c.transaction.size - c.transaction.watchedBytes) // its commands may have come in earlier batches
 		return k, true
-	case errors.Is(err, blocking.ErrTimeout):
+	case errors.Is(err, blocking.ErrTimeout): // CLIENT UNBLOCK
 		b.inline = c.appendTimeout(b.inline)
 	case errors.Is(err, errHeld):
 		t.refused = true
@@ -98,15 +123,47 @@ func (c *session) awaitTurn(b *batch, k *call, args [][]byte) (*call, bool) {
 	return k, false
 }
 
-// waitForTurn waits at most for longest; 0 means forever. After an error, the session has no turn.
+// endsPiece reports whether so many calls are a whole piece of a batch.
+func (t *turn) endsPiece(calls int) bool { return t.limiter != nil && calls >= leastPiece+t.extra }
+
+// finishPiece is like finishBeforeExec, and begins the next piece.
+func (c *session) finishPiece(b *batch) *call {
+	t, before := &c.turn, c.work.Load()
+	k := c.finishBeforeExec(b)
+	if c.work.Load()-before < cheapPiece {
+		t.extra += leastPiece + t.extra
+	} else {
+		t.extra = 0
+	}
+	b.resumed, b.workBefore = time.Now(), c.srv.cfg.Work.Count()
+	return k
+}
+
+// prepareHold precedes the wait of a blocking command for its turn. It replaces $ in the arguments of XREAD, so that the client gets the
+// entries that are added meanwhile.
+func (c *session) prepareHold(b *batch, spec *eval.Spec, args [][]byte) error {
+	c.taker.ServedAtOnce = false // a try that finds nothing would wait for a turn again
+	if v := c.rights.now(); !v.All() && spec.CheckRights(&v.Rights, c.rights.database(), args).Reason != acl.Allowed {
+		return nil
+	}
+	pinned, err := blocking.PinIDs(c.onLoop(), &waitingSession{c: c, batch: b}, args)
+	copy(args, pinned)
+	if c.caching != nil {
+		c.releaseHeld()
+	}
+	return err
+}
+
+// waitForTurn waits for longest, and then tries to overdraw. If that fails, only a blocking command goes on waiting: an error would end
+// some workers, and a null would be wrong if there is data.
 func (c *session) waitForTurn(b *batch, limiter *quota.Limiter, longest time.Duration, blocks bool) (err error) {
 	if c.seat != nil { // other users need it
 		c.srv.seats.Give(c.seat)
 		c.seat = nil
 	}
-	state, late, begun := &blocked{}, errHeld, b.Now()
+	state, begun := &blocked{}, b.Now()
 	if blocks {
-		state.unblock, late = make(chan error, 1), blocking.ErrTimeout
+		state.unblock = make(chan error, 1)
 	}
 	c.blocked.Store(state)
 	c.srv.blocked.Add(1)
@@ -118,17 +175,16 @@ func (c *session) waitForTurn(b *batch, limiter *quota.Limiter, longest time.Dur
 		case err != nil:
 		case c.quit:
 			err = fanout.ErrGone
-		case granted || longest == 0 || left > 0:
-		case !blocks && limiter.Overdraw(&c.turn.Turn, now): // a worker takes no further job
+		case granted || left > 0:
+		case limiter.Overdraw(&c.turn.Turn, now):
 			granted, c.turn.left = true, 0
+		case blocks:
+			left = overdrawEvery
 		default:
-			err = late
+			err = errHeld
 		}
 		if granted || err != nil {
 			break
-		}
-		if longest == 0 {
-			left = lookEvery
 		}
 		timer := time.AfterFunc(min(next-now, left, lookEvery), c.task.Wake)
 		c.task.Park()
@@ -137,16 +193,17 @@ func (c *session) waitForTurn(b *batch, limiter *quota.Limiter, longest time.Dur
 		now = b.Now()
 		c.held.Add(int64(now - before))
 	}
-	if err != nil {
-		limiter.Withdraw(&c.turn.Turn, b.Now())
-		c.turn.left = 0
-	} else if blocks {
+	if blocks {
+		c.pipeline.Waited()
+	} else {
+		c.turn.held += b.Now() - begun
+	}
+	if blocks && err == nil {
 		c.turn.waited = b.Now() - begun
 	}
 	c.srv.input.SetBlocked(&c.receiving, false)
 	c.srv.blocked.Add(-1)
 	c.blocked.Store(nil)
-	c.pipeline.Waited()
 	b.resumed, b.workBefore = time.Now(), c.srv.cfg.Work.Count()
 	return err
 }
@@ -199,14 +256,15 @@ func (c *session) payTurn(bytes int, goesOn bool) {
 		t.limiter, t.prepaid, t.left = nil, false, t.left-used.Cost()
 	}
 	if !goesOn {
-		t.left, t.waited = 0, 0
+		t.left, t.waited, t.held, t.extra = 0, 0, 0, 0
 	}
 }
 
-// restTurn ends the turn of a command that begins to wait for data. The attempt that follows the wait is charged without a turn.
+// restTurn returns the advance of a command that begins to wait for data. The attempt that follows the wait needs no further turn.
 func (c *session) restTurn() {
-	if limiter := c.turn.limiter; limiter != nil {
-		c.payTurn(0, false)
-		c.turn.limiter, c.turn.before = limiter, c.counts()
+	if t := &c.turn; t.limiter != nil {
+		counts := c.counts()
+		t.limiter.Rest(&t.Turn, counts.Since(t.before).Cost(), c.srv.backend.Now())
+		t.before, t.left, t.held = counts, 0, 0
 	}
 }

@@ -9,7 +9,9 @@ import (
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/front/report"
+	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
+	"github.com/quorddb/quord/internal/redis/worklog"
 )
 
 const (
@@ -120,7 +122,7 @@ func TestATransactionWaitsAtExec(t *testing.T) {
 	})
 }
 
-// A worker gets no error from its blocking command, takes no job while its user is beyond the limit, and pays nothing for its wait.
+// A worker gets no error from its blocking command, takes no job before its timeout while its user is beyond the limit, and pays nothing for its wait.
 func TestBlockingCommandsWaitWithoutAnError(t *testing.T) {
 	withLimits(t, "maxwork 0.01%", func(_ *testServer, admin *client, login func() *client) {
 		u := login()
@@ -129,10 +131,14 @@ func TestBlockingCommandsWaitWithoutAnError(t *testing.T) {
 		}
 		u.want(`"OK"`, "SET", "a", "1")
 		admin.want("(integer) 1", "RPUSH", "jobs", "first")
+		admin.want("(integer) 2", "RPUSH", "jobs", "second")
 		u.overdraw(10)
 		begun := time.Now()
-		u.wantPrefix("(nil", "BLPOP", "jobs", "2")
-		u.want(`["jobs" "first"]`, "BLPOP", "jobs", "0")
+		u.want(`["jobs" "first"]`, "BLPOP", "jobs", "2")
+		if waited := time.Since(begun); waited.Round(100*time.Millisecond) != 2*time.Second {
+			t.Errorf("with a timeout of 2 s, the job was taken after %v", waited)
+		}
+		u.want(`["jobs" "second"]`, "BLPOP", "jobs", "0")
 		if waited := time.Since(begun); waited < 9*time.Second {
 			t.Errorf("the job was taken after %v", waited)
 		}
@@ -142,6 +148,102 @@ func TestBlockingCommandsWaitWithoutAnError(t *testing.T) {
 		u.wantPrefix("(nil", "BLPOP", "jobs", "5")
 		if waited := time.Since(begun); waited.Round(100*time.Millisecond) != 5*time.Second {
 			t.Errorf("a timeout of 5 s has taken %v", waited)
+		}
+	})
+}
+
+// A blocking command that is held back misses no data, however costly it is.
+func TestAHeldReaderMissesNoEntry(t *testing.T) {
+	withLimits(t, "maxwork 0.01%", func(_ *testServer, admin *client, login func() *client) {
+		u := login()
+		admin.want(`"OK"`, "XGROUP", "CREATE", "s", "g", "0", "MKSTREAM")
+		admin.want(`"1-1"`, "XADD", "s", "1-1", "f", "old")
+		u.wantPrefix(`[["s" [["1-1"`, "XREADGROUP", "GROUP", "g", "c", "STREAMS", "s", ">")
+		u.overdraw(10)
+		u.wantPrefix(`[["s" [["1-1"`, "XREADGROUP", "GROUP", "g", "c", "BLOCK", "1000", "STREAMS", "s", "0")
+		u.sendAll("XREAD BLOCK 20000 STREAMS s $")
+		synctest.Wait()
+		admin.want(`"2-1"`, "XADD", "s", "2-1", "f", "new")
+		u.wantReplies(`[["s" [["2-1" ["f" "new"]]]]]`)
+
+		admin.want(`"3-1"`, "XADD", "s", "3-1", "f", strings.Repeat("x", 500_000))
+		u.wantPrefix(`[["s" [["3-1"`, "XREAD", "BLOCK", "1", "STREAMS", "s", "2-1")
+		begun := time.Now()
+		u.wantPrefix(`[["s" [["3-1"`, "XREAD", "BLOCK", "1", "STREAMS", "s", "2-1")
+		if waited := time.Since(begun); waited < 3*time.Second {
+			t.Errorf("a short timeout lets a costly command pass after %v", waited)
+		}
+	})
+}
+
+// A pipeline has all its replies before its client gives up, and sends the writes again.
+func TestTheWaitsOfAPipelineShareOneBound(t *testing.T) {
+	withLimits(t, "maxwork 1%", func(_ *testServer, admin *client, login func() *client) {
+		const commands = 60_000
+		u, applied, begun := login(), 0, time.Now()
+		go u.send([]byte(strings.Repeat("INCR all\r\n", commands)))
+		for range commands {
+			if reply := u.value(); !strings.HasPrefix(reply.String(), "(error) UNCERTAIN") {
+				applied++
+			}
+		}
+		if waited := time.Since(begun); waited < maxTurnWait || waited >= time.Second {
+			t.Errorf("the pipeline has waited %v", waited)
+		}
+		admin.want("(integer) "+strconv.Itoa(applied), "INCRBY", "all", "0")
+	})
+}
+
+// A user pays for each costly command of a pipeline: also beyond the size of the work log, and if long replies put off its execution.
+func TestAPipelinePaysForAllItsWork(t *testing.T) {
+	for _, story := range []struct{ commands, value int }{{2000, 1}, {40, 30_000}} {
+		synctest.Test(t, func(t *testing.T) {
+			node, log := newFakeNode(t, 1), new(worklog.Log)
+			node.atMost = 4
+			node.onRead = func(r *request.Request) {
+				for _, c := range node.first(r) {
+					if string(c.Args[0]) == "GETRANGE" {
+						time.Sleep(time.Millisecond)
+						log.Note(&c, int(time.Millisecond))
+					}
+				}
+			}
+			s := newPipedServer(t, Config{Work: log, MaxOutput: 256 << 10}, node)
+			admin, u := s.patient(), s.patient()
+			admin.set("u", "on nopass ~* +@all")
+			admin.limit("u", "maxwork 1000%")
+			admin.want(`"OK"`, "SET", "k", strings.Repeat("x", story.value))
+			u.want(`"OK"`, "AUTH", "u", "")
+			var commands []string
+			for i := range story.commands {
+				commands = append(commands, "GETRANGE k 0 "+strconv.Itoa(story.value+i))
+			}
+			go u.sendAll(commands...)
+			for range commands {
+				u.value()
+			}
+			if got, want := s.figuresOf("u").Total.Work, time.Duration(story.commands)*time.Millisecond; got != want {
+				t.Errorf("%+v: the work is %v, want %v", story, got, want)
+			}
+		})
+	}
+}
+
+// A user also pays for a transaction of which the session executes a part.
+func TestAMixedTransactionPaysForItsWork(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node, log := newFakeNode(t, 1), new(worklog.Log)
+		node.fail = func(r *request.Request) *request.Failure {
+			time.Sleep(time.Millisecond)
+			log.Note(&r.Commands[0], int(time.Millisecond))
+			return nil
+		}
+		s := newPipedServer(t, Config{Work: log}, node)
+		c := s.patient()
+		c.sendAll("MULTI", "INCR n", "CLIENT GETNAME", "EXEC")
+		c.wantReplies(`"OK"`, `"QUEUED"`, `"QUEUED"`, "[(integer) 1 (nil)]")
+		if got := s.figuresOf("default").Total.Work; got != time.Millisecond {
+			t.Errorf("the work is %v", got)
 		}
 	})
 }
@@ -229,6 +331,25 @@ func TestOperatorsReachAFullNode(t *testing.T) {
 		synctest.Wait()
 		operators[0].want(`"PONG"`, "PING")
 		operators[1].want(noPlace, "PING")
+	})
+}
+
+// The commands of a confined user do not take the spare connections from operators, not even from one that has only logged in.
+func TestAConfinedUserDisplacesNoOperator(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newPipedServer(t, Config{MaxClients: 1}, newFakeNode(t, 1))
+		admin, operator := s.patient(), s.patient()
+		admin.set("u", "on nopass ~* +@all -@dangerous")
+		admin.set("operator", "on nopass +@all")
+		operator.want(`"OK"`, "AUTH", "operator", "")
+		for range 2 * maxSpares {
+			time.Sleep(time.Millisecond)
+			u := s.patient()
+			u.want(`"OK"`, "AUTH", "u", "")
+			u.wantPrefix("(error) NOPERM", "QUORD.USERS", "DUMP")
+			u.do("QUORD.STATUS")
+		}
+		operator.limit("u", "maxclients 1")
 	})
 }
 

@@ -161,12 +161,10 @@ func (t *Take) setBlocked(blocked bool) {
 func (t *Take) run() ([]byte, error) {
 	first := !t.begun
 	t.begun = true
-	if first && stream.WantsLastIDs(t.cmd.Args) {
-		reply, err := t.lastIDs()
-		if err != nil {
+	if first {
+		if err := t.pinIDs(); err != nil {
 			return nil, err
 		}
-		t.cmd.Args = stream.WithIDs(t.cmd.Args, reply)
 	}
 	for tryFirst := first && t.taker.ServedAtOnce; ; tryFirst = false {
 		if !tryFirst {
@@ -196,13 +194,26 @@ func (t *Take) run() ([]byte, error) {
 	}
 }
 
-// lastIDs reads the IDs for which $ stands in an XREAD.
-func (t *Take) lastIDs() ([]byte, error) {
+// PinIDs returns the arguments of a command that will begin later. In an XREAD, they have the IDs for which $ stands now.
+func PinIDs(c *fanout.Client, s Session, args [][]byte) ([][]byte, error) {
+	t := &Take{Client: c, session: s, cmd: c.Command(args)}
+	err := t.pinIDs()
+	return t.cmd.Args, err
+}
+
+// pinIDs replaces $ in an XREAD with the IDs for which it stands.
+func (t *Take) pinIDs() error {
+	if !stream.WantsLastIDs(t.cmd.Args) {
+		return nil
+	}
 	read := t.Command(stream.LastIDs(t.cmd.Args))
 	for {
 		reply, err := t.attempt(read, false)
+		if err == nil {
+			t.cmd.Args = stream.WithIDs(t.cmd.Args, reply)
+		}
 		if !errors.Is(err, errNoLeader) {
-			return reply, err
+			return err
 		}
 	}
 }
