@@ -9,7 +9,7 @@ import (
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
-// A leader deletes expired keys in small entries, one for each tick. If it falls behind while no client uses the node, the entries follow
+// A leader deletes expired keys in small entries, one for each tick. If it falls behind while the node is nearly idle, the entries follow
 // each other without a pause. They stay small, and the host handles its input between two of them, so a client waits for one at most.
 
 // sweeps is the state of the deletion of expired keys that all tablets of the node share.
@@ -17,13 +17,29 @@ type sweeps struct {
 	memory due.Budget
 	// overdue is set while a tablet may be tablet.Group.Overdue.
 	overdue bool
-	// served is the last result of servedSoFar. The node counts as idle from idleAt on.
-	served uint64
-	idleAt time.Duration
+	// The node catches up until periodEnd if catchingUp is set, and otherwise pauses. served is the result of servedSoFar when the period began.
+	catchingUp bool
+	periodEnd  time.Duration
+	served     uint64
 }
 
-// sweepPause is for how long only the ticks begin sweeps, after a client has used the node.
-const sweepPause = 10 * time.Millisecond
+const (
+	// During a sweepPause, only the ticks begin sweeps. If servedSoFar rises by at most lightLoad meanwhile, a catchUpPeriod follows.
+	sweepPause    = 10 * time.Millisecond
+	catchUpPeriod = 100 * time.Millisecond
+	lightLoad     = 20
+)
+
+// beginPeriod decides whether the node catches up or pauses from now on. Only a pause shows how busy the clients are: a client that waits for
+// each reply sends few requests while the sweeps follow each other. So a pause follows each period of catching up that had a client.
+func (s *sweeps) beginPeriod(now time.Duration, served uint64) {
+	load := served - s.served
+	s.catchingUp = load == 0 || !s.catchingUp && load <= lightLoad
+	s.served, s.periodEnd = served, now+sweepPause
+	if s.catchingUp {
+		s.periodEnd = now + catchUpPeriod
+	}
+}
 
 // endSweep handles the result of a sweep.
 func (c *Core) endSweep(p *tabletState, err error) {
@@ -40,15 +56,14 @@ func (c *Core) endSweep(p *tabletState, err error) {
 // Overdue reports whether CatchUp may have something to do.
 func (c *Core) Overdue() bool { return c.sweeps.overdue }
 
-// CatchUp begins the next sweep of each tablet that is behind with its expired keys, unless clients use the node. The host calls it when it
+// CatchUp begins the next sweep of each tablet that is behind with its expired keys, unless clients keep the node busy. The host calls it when it
 // has neither input nor work. The core may have work afterwards.
 func (c *Core) CatchUp() {
 	s, now := &c.sweeps, c.now.Mono
-	if !s.overdue || now < s.idleAt {
-		return
+	if s.overdue && now >= s.periodEnd {
+		s.beginPeriod(now, c.servedSoFar())
 	}
-	if served := c.servedSoFar(); served != s.served {
-		s.served, s.idleAt = served, now+sweepPause
+	if !s.overdue || !s.catchingUp {
 		return
 	}
 	s.overdue = false
@@ -65,7 +80,7 @@ func (c *Core) CatchUp() {
 	}
 }
 
-// servedSoFar returns a number that changes whenever a client reads or writes a tablet of this node.
+// servedSoFar returns a number that rises by one to three for each read or write of a client in a tablet of this node.
 func (c *Core) servedSoFar() (n uint64) {
 	for _, p := range c.tablets {
 		found, missed := p.reads.Lookups().Load()

@@ -53,32 +53,99 @@ func TestExpiredKeysDoNotWaitForOtherEntries(t *testing.T) {
 	}
 }
 
-// An idle node removes a backlog without pauses. Beside clients it pauses, and its entries are always small.
+// readFor lets some time pass while a client reads at intervals.
+func (w *world) readFor(n *sim.Machine, d, interval time.Duration) {
+	w.t.Helper()
+	for range d / interval {
+		n.Ask("GET", "absent")
+		w.Run(interval)
+	}
+	w.check()
+}
+
+// busyReader is the interval between the reads of a client that keeps a node from catching up.
+const busyReader = 250 * time.Microsecond
+
+// Expired keys go on time beside a client, behind more deleted or renewed keys than the ticks alone would pass.
+func TestExpiredKeysDoNotWaitBesideAClient(t *testing.T) {
+	const others, life = 60_000, 5 * time.Second
+	for _, c := range []struct {
+		renewed  bool
+		interval time.Duration
+	}{{interval: busyReader}, {renewed: true, interval: 10 * time.Millisecond}} {
+		w, want := newSweepWorld(t, 1, 16<<20), int64(0)
+		n := w.nodes[0]
+		n.SteadyDisk(time.Millisecond)
+		w.setMany("first", 1, life-time.Second) // its sweep makes up for the writes
+		names := w.setMany("other", others, life)
+		w.setMany("expires", 30, life) // before the deletions, which would leave these keys to the search
+		dueAt := w.Now() + life
+		if c.renewed {
+			w.setMany("other", others, time.Hour)
+			want = others
+		} else {
+			w.must(n, append([]string{"DEL"}, names...)...)
+		}
+		w.run(dueAt - w.Now())
+		if w.readFor(n, 2*time.Second, c.interval); n.Core().Replica(0).Keys() != want {
+			t.Errorf("%+v: %d expired keys wait behind the others", c, n.Core().Replica(0).Keys()-want)
+		}
+	}
+}
+
+// A node removes a backlog without pauses if it is idle, and nearly as fast beside light clients. Beside busy ones it pauses. Its entries are
+// always small.
 func TestAnIdleNodeCatchesUp(t *testing.T) {
-	const keys, ticks, atEachTick, largest = 12_000, 10, 256, 512
-	w := newSweepWorld(t, 1, 1<<20)
+	const keys, ticks, atEachTick, largest = 56_000, 22, 256, 512
+	const period = ticks * 10 * time.Millisecond
+	w := newSweepWorld(t, 1, 16<<20)
 	n := w.nodes[0]
-	n.SteadyDisk(time.Millisecond)
+	n.SteadyDisk(5 * time.Millisecond)
 	w.setMany("k", keys, time.Second)
 	resume := n.Pause()
 	w.run(3 * time.Second)
 	resume()
 	g := n.Core().Replica(0)
-	removed := func(each func()) (keys, entries int64) {
+	removed := func(interval time.Duration) int64 {
 		before, applied := g.Keys(), g.Applied()
-		for range 5 * ticks {
-			each()
-			w.run(2 * time.Millisecond)
+		w.readFor(n, period, interval)
+		got := before - g.Keys()
+		if entries := int64(g.Applied() - applied); got > entries*largest {
+			t.Errorf("%d entries remove %d keys", entries, got)
 		}
-		return before - g.Keys(), int64(g.Applied() - applied)
+		return got
 	}
-	read := func() { n.Ask("GET", "other") }
-	removed(read) // the first entry also makes up for the writes
-	if got, _ := removed(read); got == 0 || got > (ticks+1)*atEachTick {
-		t.Errorf("beside a client, %d keys go in %d ticks", got, ticks)
+	w.readFor(n, period, busyReader) // the first entry also makes up for the writes
+	busy, light, idle := removed(busyReader), removed(2*time.Millisecond), removed(period)
+	if busy == 0 || busy > (ticks+1)*atEachTick {
+		t.Errorf("beside a busy client, %d keys go in %d ticks", busy, ticks)
 	}
-	if got, entries := removed(func() {}); g.Keys() > 0 || got < 2*ticks*atEachTick || got > entries*largest {
-		t.Errorf("an idle node removes %d keys with %d entries in %d ticks, and leaves %d", got, entries, ticks, g.Keys())
+	if idle < 2*ticks*atEachTick || light < idle*3/4 || g.Keys() == 0 {
+		t.Errorf("in %d ticks, an idle node removes %d keys, and one with a light client %d; %d are left", ticks, idle, light, g.Keys())
+	}
+}
+
+// An idle node does not fill its log with sweeps that cannot remove their keys.
+func TestLockedKeysAreSweptOnlyAtTicks(t *testing.T) {
+	const keys, ticks = 1200, 20
+	w := newCluster(t, sim.Config{Seed: 5, Replicas: 1}, 2)
+	coordinator := w.Leader(0)
+	name, tablet := w.keyLedElsewhere(coordinator)
+	n, names := w.Leader(tablet), numbered("{"+name+"}", keys)
+	n.SteadyDisk(time.Millisecond)
+	set := []string{"MSETEX", fmt.Sprint(keys)}
+	for _, name := range names {
+		set = append(set, name, "v")
+	}
+	w.plain(n, append(set, "PX", "1000")...)
+	w.fetchByHand(n, tablet, names...).mustPrepare()
+	coordinator.Kill()
+	w.run(2200 * time.Millisecond)
+	g := n.Core().Replica(tablet)
+	before := g.Applied()
+	w.run(ticks * 10 * time.Millisecond)
+	if entries := g.Applied() - before; g.Keys() != keys || entries == 0 || entries > ticks+1 {
+		t.Errorf("%d locked keys cause %d entries in %d ticks", g.Keys(), entries, ticks)
 	}
 }
 

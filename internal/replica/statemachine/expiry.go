@@ -52,6 +52,8 @@ const (
 	scanBudget = 256
 	// readAhead is the number of entries that one range read adds to the queue at most. More would save little.
 	readAhead = 32
+	// maxQueueDelay is for how many milliseconds the entries of deleted keys may hold the queue up.
+	maxQueueDelay = 500
 )
 
 // FindExpired implements Machine.
@@ -64,6 +66,9 @@ func (d *Data) FindExpired(r *ReadContext, s *ExpirySchedule, limit int) (KeyLis
 	}
 	if err == nil {
 		err = f.searchSlots()
+	}
+	if f.mostlyGone && s.queue.Next() <= r.Time-maxQueueDelay { // the index has no entries of deleted keys
+		s.giveUpQueue(r.Time)
 	}
 	if len(s.taken) == 0 {
 		s.taken = nil
@@ -88,6 +93,8 @@ type expirySearch struct {
 	early     int // valid entries whose keys are not due yet
 	bytes     int // of the keys found
 	keys      KeyList
+	// mostlyGone is set if most entries from the queue have given no key.
+	mostlyGone bool
 	// readable is how many more bytes of records it may read.
 	readable int
 	// If unread is not nil, it gets the stored keys of the records, which are then not read. All entries count as valid.
@@ -129,9 +136,9 @@ func (f *expirySearch) returnTaken() error {
 
 // takeQueued collects the keys of the due entries in the queue. Entries that are gone count for the limit too, because each costs a read.
 func (f *expirySearch) takeQueued() error {
-	s, size := f.s, 0
+	s, size, popped := f.s, 0, 0
 	entries := s.taken // it is empty
-	for n := s.queueShare(f.r.Time, f.limit); n > 0 && s.queue.Next() <= f.r.Time && size < maxListedBytes; n-- {
+	for share := s.queueShare(f.r.Time, f.limit); popped < share && s.queue.Next() <= f.r.Time && size < maxListedBytes; popped++ {
 		if e := s.queue.Pop(); !s.isLeftToSearch(e) {
 			entries, size = append(entries, e), size+len(e.Key)
 		}
@@ -147,6 +154,7 @@ func (f *expirySearch) takeQueued() error {
 		}
 	}
 	f.limit -= len(entries) - f.found
+	f.mostlyGone = 2*f.found < popped
 	return nil
 }
 

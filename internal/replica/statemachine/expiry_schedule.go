@@ -93,6 +93,15 @@ func (s *ExpirySchedule) Clear() {
 // SuspendQueue leaves all entries to the searches, until queueHorizon after a time. A caller that needs room uses it: the index tells which
 // keys expire first, and has no entries of deleted keys.
 func (s *ExpirySchedule) SuspendQueue(now int64) {
+	s.giveUpQueue(now)
+	for _, e := range s.taken {
+		s.leaveToSearch(e)
+	}
+	s.taken = nil
+}
+
+// giveUpQueue is like SuspendQueue, but keeps the taken entries.
+func (s *ExpirySchedule) giveUpQueue(now int64) {
 	s.suspendedUntil = now + queueHorizon
 	for n := 0; n < maxSuspended && s.queue.Next() != due.Never; n++ {
 		s.leaveToSearch(s.queue.Pop())
@@ -105,10 +114,6 @@ func (s *ExpirySchedule) SuspendQueue(now int64) {
 		}
 		s.queue.Clear()
 	}
-	for _, e := range s.taken {
-		s.leaveToSearch(e)
-	}
-	s.taken = nil
 }
 
 // begin prepares the schedule for a search in the slots of a machine.

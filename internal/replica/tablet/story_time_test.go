@@ -101,8 +101,14 @@ func TestAReadOfExpiredFieldsWaitsForOneEntry(t *testing.T) {
 	w.mustAgree()
 }
 
-// If the replicas need long to delete expired data, they have time for other work before the next sweep.
+// If the replicas need long to delete expired data, they have time for other work before the next sweep. That also holds if the leader's node
+// is idle, because the followers may have clients.
 func TestSlowSweepsRest(t *testing.T) {
+	t.Run("at ticks", func(t *testing.T) { slowSweepsRest(t, (*Group).Sweep) })
+	t.Run("catching up", func(t *testing.T) { slowSweepsRest(t, (*Group).CatchUp) })
+}
+
+func slowSweepsRest(t *testing.T, begin func(*Group, time.Duration) (bool, error)) {
 	for _, took := range []time.Duration{quickSweep, 100 * time.Millisecond, time.Minute} {
 		w := grown(t, 1, 1, 1)
 		c, l := w.newClient(0), w.nodes[0]
@@ -110,12 +116,12 @@ func TestSlowSweepsRest(t *testing.T) {
 		for i := range 2 * sweepLimit {
 			c.expect("+OK\r\n", "SET", key(fmt.Sprint(i)), "v", "PX", "1000")
 		}
-		w.pass(2 * time.Second)
+		w.pass(3 * time.Second)
 		now := l.mono()
 		sweep := func() (proposed bool) {
 			before := l.group.lastIndex()
 			l.do(func() {
-				if more, err := l.group.Sweep(now); !more || err != nil {
+				if more, err := begin(l.group, now); !more || err != nil {
 					t.Errorf("more is %t, %v", more, err)
 				}
 			})
@@ -128,6 +134,9 @@ func TestSlowSweepsRest(t *testing.T) {
 		now += took
 		pause := time.Duration(0)
 		for ; !sweep(); pause += SweepAgain {
+			if !l.group.Overdue() || l.group.MayCatchUp(now) {
+				t.Fatal("an idle node would spin during the rest, or the tablet is not overdue")
+			}
 			now += SweepAgain
 		}
 		if want := min(sweepRest*(took-quickSweep), maxSweepRest); pause < want || pause > want+SweepAgain {

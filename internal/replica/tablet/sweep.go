@@ -15,7 +15,7 @@ const (
 	sweepLimit    = 256
 	maxSweepScale = 8
 	maxSweep      = 8192
-	// idleSweepScale is the least scale on an idle node. A client that arrives waits for one sweep, so a larger one would delay it.
+	// idleSweepScale is the least scale of CatchUp. A client that arrives waits for one sweep, so a larger one would delay it.
 	idleSweepScale = 2
 	// SweepAgain is the pause after which Sweep should be called again if it reports more.
 	SweepAgain = 5 * time.Millisecond
@@ -26,7 +26,7 @@ const (
 	maxSweepRest                = time.Second
 	// busySweep is the number of keys from which a sweep counts as full, although it has left none. So the keys of a steady load go in small entries.
 	busySweep = sweepLimit / 8
-	// overdueAfter is how many milliseconds a key has to be due until an idle node sweeps without pauses. With less, a search would find
+	// overdueAfter is how many milliseconds a key has to be due until CatchUp follows the sweeps. With less, a search would find
 	// only one key in each slot.
 	overdueAfter = 1000
 )
@@ -56,13 +56,14 @@ func (g *Group) Sweep(now time.Duration) (more bool, err error) { return g.sweep
 // Overdue reports whether this replica leads, and its last sweep has left keys that are long due.
 func (g *Group) Overdue() bool { return g.clock.sweep.overdue && g.Serving() }
 
-// MayCatchUp reports whether the tablet is Overdue, and nothing but a pause holds the next sweep up.
+// MayCatchUp reports whether the tablet is Overdue, and nothing holds the next sweep up.
 func (g *Group) MayCatchUp(now time.Duration) bool {
 	s := &g.clock.sweep
-	return g.Overdue() && !s.fetching && !g.awaitsSweep() && !g.clock.merges.delaySweep(now)
+	return g.Overdue() && now >= s.restedAt && !s.fetching && !g.awaitsSweep() && !g.clock.merges.delaySweep(now)
 }
 
-// CatchUp is like Sweep without the rest after a slow sweep. An idle node calls it whenever MayCatchUp is true.
+// CatchUp is like Sweep with a larger entry. A node that is nearly idle calls it whenever MayCatchUp is true. It keeps the rest after a slow
+// sweep, because the other replicas may have clients.
 func (g *Group) CatchUp(now time.Duration) (more bool, err error) { return g.sweep(now, true) }
 
 // awaitsSweep reports whether the entry of the last sweep has yet to be applied.
@@ -95,7 +96,7 @@ func (g *Group) sweep(now time.Duration, idle bool) (more bool, err error) {
 		return false, nil
 	}
 	added := schedule.Added()
-	if !idle && now < s.restedAt && added < sweepLimit || g.clock.merges.delaySweep(now) || s.fetching {
+	if now < s.restedAt && added < sweepLimit || g.clock.merges.delaySweep(now) || s.fetching {
 		return true, nil
 	}
 	r, limit, cold := g.readContext(now), g.sweepSize(idle), s.fetchedAt != 0
