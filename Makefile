@@ -330,8 +330,8 @@ disks: packages ## a saturated cluster grows to six nodes, gets a slow disk and 
 	cd test && $(GOTEST) -count 1 -v -timeout $(SOAK_TIMEOUT) -tags soak -run 'GrowingAndShrinking|MainJobOnASlowDisk' ./e2e
 
 .PHONY: story
-story: packages search-libraries ## BullMQ, Celery and Sidekiq work while one node grows to five with 16 tablets, one dies and one leaves; they start on 16; a backlog moves; the libraries of search go on while the cluster grows; large data, many workers and a kill under an archive
-	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak -run 'JobQueues|SearchLibrariesWhileTheClusterGrows|SizesCountsAndAgeTogether' ./e2e
+story: packages search-libraries ## BullMQ, Celery and Sidekiq work while one node grows to five with 16 tablets, one dies and one leaves; they start on 16; a backlog moves; the libraries of search go on while the cluster grows; large data, many workers and a kill under an archive; three teams share a cluster
+	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak -run 'JobQueues|SearchLibrariesWhileTheClusterGrows|SizesCountsAndAgeTogether|NoTeamStarvesAnother|ThreeTeamsShare' ./e2e
 	$(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak -run ALargeBacklogMoves ./internal/core
 
 .PHONY: watched
