@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// The messages for a node that is out of reach wait at their publisher's node, and die with its process. Then nobody is left to tell of
-// the loss. So a node concludes it by itself if two of its connections have broken together, and only one of the other processes is still
+// The messages for a node that is out of reach wait at their publisher's node, and die with its process. No notice of the loss can
+// come then. So a node assumes the loss if two of its connections have broken together, and only one of the other processes is still
 // there. The end of a process alone, as in a failover, disconnects no subscriber.
 
 // together is how far apart the ends of two connections may be if they have the same cause. It is also how long a node has to return
