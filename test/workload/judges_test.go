@@ -54,8 +54,10 @@ func TestJudgesKnowLossWhenTheySeeIt(t *testing.T) {
 				}
 			})
 			awaitIncrements(ctx, t, counters, 200)
-			r.restart(t)
-			awaitIncrements(ctx, t, counters, counters.Tally().Acked+200)
+			for range 5 { // one loss may stay hidden, if each key is overwritten before it is read
+				r.restart(t)
+				awaitIncrements(ctx, t, counters, counters.Tally().Acked+200)
+			}
 			stop()
 			wg.Wait()
 
