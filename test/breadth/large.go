@@ -19,7 +19,7 @@ import (
 // trial is a sequence of phases on a new server with much data. Quord and its peer go through it one after the other.
 type trial struct {
 	name           string
-	peer           string
+	peer           string // empty if only Quord is measured
 	memory         int // MiB of --memory, and of the peer's cache; 0 means the default
 	keys, elements int
 	pipeline       int
@@ -120,7 +120,7 @@ func (o largeOptions) measure(ctx context.Context, out io.Writer) error {
 		}
 		c := comparison{trial: t}
 		for range o.rounds {
-			if c.ours, err = o.appendOutcome(ctx, c.ours, t, quord); err == nil && !o.alone {
+			if c.ours, err = o.appendOutcome(ctx, c.ours, t, quord); err == nil && !o.alone && t.peer != "" {
 				c.theirs, err = o.appendOutcome(ctx, c.theirs, t, t.peer)
 			}
 			if err != nil {

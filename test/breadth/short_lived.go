@@ -28,7 +28,7 @@ func shortLived(keys int) []trial {
 		expiring, deleted,
 		{name: "expiry after a burst", peer: valkey, keys: keys, delay: delayOfBurst, delayOf: "the last key with EX 30 is gone"},
 		{name: "expiry behind released locks", peer: valkey, keys: keys, delay: locks, delayOf: "the last event"},
-		{name: "expiry behind renewed keys", peer: valkey, keys: keys, delay: renewed, delayOf: "the last event"},
+		{name: "expiry behind renewed keys", keys: keys, delay: renewed, delayOf: "the last event"}, // Valkey takes minutes to find so few keys
 	}
 }
 
@@ -64,7 +64,7 @@ func delayOfEvents(ctx context.Context, s *server, g *generator, ttl time.Durati
 	client := workload.NewClient(s.addr, 1)
 	defer client.Close()
 	events := client.Subscribe(ctx, "__keyevent@0__:expired")
-	defer events.Close()
+	context.AfterFunc(ctx, func() { events.Close() }) // a wait for a message does not end with its context
 	err := client.ConfigSet(ctx, "notify-keyspace-events", "Ex").Err()
 	if err == nil {
 		err = g.repeat(ctx, write, others, 16, true)
