@@ -20,7 +20,7 @@ import (
 type trial struct {
 	name           string
 	peer           string // empty if only Quord is measured
-	memory         int // MiB of --memory, and of the peer's cache; 0 means the default
+	memory         int    // MiB of --memory, and of the peer's cache; 0 means the default
 	keys, elements int
 	pipeline       int
 	phases         []phase

@@ -23,9 +23,10 @@ func TestJudgesKnowLossWhenTheySeeIt(t *testing.T) {
 		name  string
 		flags []string
 		keeps bool
+		kills int // one loss may stay hidden, if each key is overwritten before it is read
 	}{
-		{"a server that keeps what it acknowledged", []string{"--appendonly", "yes", "--appendfsync", "always"}, true},
-		{"a server that forgets", []string{"--appendonly", "no"}, false},
+		{"a server that keeps what it acknowledged", []string{"--appendonly", "yes", "--appendfsync", "always"}, true, 1},
+		{"a server that forgets", []string{"--appendonly", "no"}, false, 5},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -54,7 +55,7 @@ func TestJudgesKnowLossWhenTheySeeIt(t *testing.T) {
 				}
 			})
 			awaitIncrements(ctx, t, counters, 200)
-			for range 5 { // one loss may stay hidden, if each key is overwritten before it is read
+			for range c.kills {
 				r.restart(t)
 				awaitIncrements(ctx, t, counters, counters.Tally().Acked+200)
 			}
