@@ -61,15 +61,13 @@ func isFormat(x ast.Expr) bool {
 	return ok && field.Sel.Name == "Format"
 }
 
-// An operator reads before a raise what it changes. The page has the last two formats, and links to the rules of the others.
+// An operator reads before a raise what it changes. The page has the newest format, and links to the rules of the others.
 func TestTheManualListsTheFormatRules(t *testing.T) {
 	var want strings.Builder
-	for f := format.Newest; f >= format.Newest-1; f-- {
-		fmt.Fprintf(&want, "## Format %d\n", f)
-		for _, r := range f.Changes() {
-			fmt.Fprintf(&want, "- %s\n", r.Change)
-		}
-		want.WriteString("\n")
+	fmt.Fprintf(&want, "## Format %d\n", format.Newest)
+	for _, r := range format.Newest.Changes() {
+		fmt.Fprintf(&want, "- %s\n", r.Change)
 	}
+	want.WriteString("\n")
 	checkGenerated(t, "doc/formats.md", want.String())
 }
