@@ -26,7 +26,9 @@ func MatchWithWork(pattern, s []byte, fold bool) (matches bool, work int) {
 	if len(s) == 0 {
 		return len(pattern) == 0, 1 // "**" does not match the empty key, as in Redis
 	}
-	var p, i int
+	p := sharedLiterals(pattern, s) // KEYS refuses most keys right behind these
+	i := p
+	work = p
 	star, resume := -1, 0 // position after the last '*' in the pattern, and the end of its match in s so far
 	for i < len(s) {
 		if p < len(pattern) {
@@ -53,6 +55,16 @@ func MatchWithWork(pattern, s []byte, fold bool) (matches bool, work int) {
 	}
 	return p == len(pattern), work
 }
+
+// sharedLiterals returns the number of bytes without a special meaning with which both pattern and s begin.
+func sharedLiterals(pattern, s []byte) (n int) {
+	for n < len(pattern) && n < len(s) && pattern[n] == s[n] && !specialInPatterns[s[n]] {
+		n++
+	}
+	return n
+}
+
+var specialInPatterns = [256]bool{'*': true, '?': true, '[': true, '\\': true}
 
 // matchOne matches c with the pattern element at p, which is not a '*', and returns the position of the next element.
 func matchOne(pattern []byte, p int, c byte, fold bool) (next int, ok bool) {

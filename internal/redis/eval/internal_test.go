@@ -109,6 +109,21 @@ func FuzzMatch(f *testing.F) {
 	})
 }
 
+// The work of a match counts in log entries, so it must never change. A byte that matches itself counts as much as a question mark.
+func TestMatchCountsLiteralsLikeQuestionMarks(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		text := rapid.StringMatching(`[aAb*?[\]\\]{0,5}`)
+		prefix, fold := rapid.StringMatching(`[ab]{1,4}`).Draw(t, "prefix"), rapid.Bool().Draw(t, "fold")
+		rest := text.Draw(t, "rest")
+		key := []byte(prefix + rest[:rapid.IntRange(0, len(rest)).Draw(t, "shared")] + text.Draw(t, "end"))
+		got, work := MatchWithWork([]byte(prefix+rest), key, fold)
+		want, wantWork := MatchWithWork([]byte("?"+prefix[1:]+rest), key, fold)
+		if got != want || work != wantWork {
+			t.Fatalf("%q and %q: got %v with the work %d, want %v with %d", prefix+rest, key, got, work, want, wantWork)
+		}
+	})
+}
+
 // Patterns that take a naive matcher exponential time cost at most the product of the lengths here.
 func TestMatchIsBounded(t *testing.T) {
 	for _, pattern := range []string{
