@@ -60,6 +60,7 @@ var hardWork = []dataSet{
 	{keys: 1, elements: 200, fill: "200( SET % <100000B> ; )", loads: []load{hard("MGET of 20 values of 100 kB", 1, only("MGET 20( <any> )"))}},
 	{keys: 1, fill: "RPUSH active 20000( job:% )", loads: []load{
 		hard("RPUSH and LREM -1 among 20,000", 1, only("RPUSH active <new> ; LREM active -1 <new>")),
+		hard("LPOS with RANK -1 among 20,000", 1, only("LPOS active job:19990 RANK -1")),
 		hard("COMMAND", 1, only("COMMAND")),
 		hard("INFO", 1, only("INFO")),
 	}},
