@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/storage/residence"
 )
 
 // A kind of state that a split does not know would be lost in one half, or stay behind in the other.
@@ -53,6 +54,16 @@ func TestEveryKindOfStateIsDeclaredForSplits(t *testing.T) {
 	for f := range reflect.TypeFor[State]().Fields() {
 		if tag := f.Tag.Get("split"); tag != "copy" && tag != "own" {
 			t.Errorf("State.%s has the tag %q", f.Name, tag)
+		}
+	}
+}
+
+// The store takes all resident keys between two keys of a tablet for that tablet's own (kv.Derived). With another division, a crash could
+// leave a replica with changes that its head does not include.
+func TestResidentKindsAreDividedBySlot(t *testing.T) {
+	for first := range 256 {
+		if k, _ := kindOf([]byte{byte(first), 0, 0}); Residence(byte(first)) != residence.None && k.division != bySlot {
+			t.Errorf("keys with the first byte %#x may be resident, but are not divided by their slot", first)
 		}
 	}
 }

@@ -10,8 +10,8 @@ import (
 // that group, if the Write has one. The store may withhold it from the disk, even across syncs, because the caller can
 // apply the entries again.
 //
-// The last change of the part sets the group's head: the key that tells which entries the state includes. No other group
-// changes the keys of the part, until a Write has changed that head.
+// The last change of the part sets the group's head: the key that tells which entries the state includes. No other group changes the keys of
+// the parts, until a Write has changed that head. If two of them have the same first byte and may be resident, that holds for all keys between them.
 //
 // A crash loses the latest derived parts of a group, each as a whole, and nothing else that was durable. Before a change
 // that is not derived touches the head or removes entries of the group, the store writes all parts that it has withheld.

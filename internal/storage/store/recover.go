@@ -58,6 +58,7 @@ func (s *Store) replay(after, number uint64, payload []byte) error {
 	if err := s.stage(w.Log); err != nil {
 		return fmt.Errorf("%w: %w", kv.ErrCorrupt, err)
 	}
+	s.noteJournaled(w, number)
 	s.absorb(w, number)
 	s.backlog.Add(int64(len(payload)))
 	return nil
