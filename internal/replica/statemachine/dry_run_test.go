@@ -233,6 +233,27 @@ func TestADryRunIsShort(t *testing.T) {
 	}
 }
 
+// Each further command gives a dry run more room, but only up to maxDryWork: the node serves no other request meanwhile.
+func TestALongPipelineOfPollsIsBounded(t *testing.T) {
+	p := newDryPart(t, false)
+	p.log(commandOf("SET lock me"))
+	for _, poll := range []request.Command{commandOf("SET lock you NX"), p.known("return redis.call('setnx', 'lock', 'you')")} {
+		each := p.run(poll, poll).Work - p.run(poll).Work
+		if each <= 0 || each >= dryWorkEach {
+			t.Fatalf("%s has the work of %d ns: the test proves nothing", poll.Args[0], each)
+		}
+		polls := func(percent int) []request.Command {
+			return slices.Repeat([]request.Command{poll}, maxDryWork/each*percent/100)
+		}
+		if below := polls(90); len(p.run(below...).Replies) != len(below) {
+			t.Errorf("%d times %s are below the bound, and need the log", len(below), poll.Args[0])
+		}
+		if r := p.run(polls(110)...); r.Replies != nil || r.Work > maxDryWork+each {
+			t.Errorf("%s beyond the bound: the dry run goes on for the work of %d ns, and has %d replies", poll.Args[0], r.Work, len(r.Replies))
+		}
+	}
+}
+
 // A write counts once for LFU and as a hit, whether a dry run answers it or gives up.
 func TestADryRunCountsOnce(t *testing.T) {
 	var tracker eviction.Tracker
