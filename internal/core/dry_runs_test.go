@@ -1,6 +1,7 @@
 package core_test
 
 import (
+	"crypto/ed25519"
 	"strings"
 	"testing"
 	"time"
@@ -173,4 +174,58 @@ func TestColdKeysHaveNoDryRun(t *testing.T) {
 	w.forget()
 	w.must(w.nodes[0], "SET", "lock", "you", "NX")
 	w.mustNotHaveWaited("SET NX")
+}
+
+// A writer that has lost its reply sends the version again, and gets the number of its leaf. That needs no entry, and neither do refusals.
+func TestALedgerAnswersInADryRun(t *testing.T) {
+	w, leader, _ := newPolled(t, sim.Config{Seed: 1}, 3)
+	w.addLedger()
+	w.plain(leader, "QUORD.WRITER", invoices.Prefix, "ALLOW", string(bob[ed25519.SeedSize:]))
+	w.want("the first version", w.sign(leader, "invoice:7", "bill"), ":1\r\n")
+	w.want("another key", w.sign(leader, "invoice:8", "bill"), ":2\r\n")
+	for _, n := range w.nodes {
+		entries := w.entriesOf(func() {
+			w.want("the repeated version", w.sign(n, "invoice:7", "bill"), ":1\r\n")
+			if got := w.sign(n, "invoice:7", "forged"); !strings.HasPrefix(got, "-CONFLICT") {
+				t.Errorf("another first version answers %q", got)
+			}
+		})
+		if entries > 0 {
+			t.Errorf("a repeated and a refused version at %s take %d entries", n.Name(), entries)
+		}
+	}
+	w.want("the next version", w.sign(leader, "invoice:9", "bill"), ":3\r\n")
+}
+
+// A poll of a key in a ledger has the same answer with and without a dry run.
+func TestPollsOfALedger(t *testing.T) {
+	w, leader, _ := newPolled(t, sim.Config{Seed: 1}, 1)
+	w.addLedger()
+	w.plain(leader, "QUORD.WRITER", invoices.Prefix, "ALLOW", string(bob[ed25519.SeedSize:]))
+	w.sign(leader, "invoice:7", "bill")
+	for _, poll := range [][]string{{"DEL", "invoice:7"}, {"DEL", "invoice:8"}, {"RPOP", "invoice:8"}, {"SET", "invoice:7", "x", "NX"}} {
+		var got string
+		if w.entriesOf(func() { got = w.plain(leader, poll...) }) > 0 {
+			t.Errorf("%q takes an entry", poll)
+		}
+		var logged *sim.Call
+		if w.entriesOf(func() { logged = leader.AskCopies(1, poll); w.answered(time.Second, logged) }) == 0 {
+			t.Fatal("a write that asks for replicas takes no entry: the test proves nothing")
+		}
+		if got != logged.Reply() {
+			t.Errorf("%q answers %q in a dry run, and %q through the log", poll, got, logged.Reply())
+		}
+	}
+}
+
+// A poll that needs no turn still renews the lease, so that the next ones need not wait for a majority.
+func TestPollsRenewTheLease(t *testing.T) {
+	w, leader, _ := newPolled(t, sim.Config{Seed: 1}, 3)
+	w.must(leader, "RPOP", "jobs")
+	for range 200 {
+		w.run(20 * time.Millisecond)
+		if poll := leader.Ask("RPOP", "jobs"); poll.Reply() != "_\r\n" {
+			t.Fatalf("a poll has to wait, or answers %q", poll.Reply())
+		}
+	}
 }

@@ -99,7 +99,11 @@ func (c *Core) serveWrite(p *tabletState, r *tablet.Request) request.Outcome {
 		}
 		full = tablet.Fullness{All: all, Keyspaces: c.limit.keeper.Full()}
 		if c.dryRuns.Answer(g, r, full) {
-			c.touch(p)
+			if g.HasWork() || p.quiescent != g.Quiescent() {
+				c.touch(p)
+			} else { // the answer needs no turn, but awaitsTime may have moved the tablet's time
+				p.reads.Publish(g, c.now.Mono)
+			}
 			p.usage.countWrites(len(r.Commands))
 			return request.Accepted
 		}

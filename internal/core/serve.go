@@ -20,6 +20,12 @@ func (c *Core) Submit(reqs []*request.Request) {
 	c.spread.Flush()
 }
 
+// BeginWrites begins the submitted writes now. Otherwise they wait for the next turn, so that more of them share an entry.
+func (c *Core) BeginWrites() { c.router.Admit(true) }
+
+// DryRuns returns the number of dry runs at this node that have found no change.
+func (c *Core) DryRuns() uint64 { return c.dryRuns.Unchanged }
+
 // TryRead evaluates a read on the calling goroutine if the read lease or the level of the request permits it, and reports whether
 // it did. mono must be a time after the request arrived, on the clock of Now.
 func (c *Core) TryRead(mono time.Duration, r *request.Request) bool {

@@ -30,7 +30,7 @@ func (b *backend) Submit(reqs []*request.Request) {
 	w, refusal := b.node.worker, stopped
 	if w.disk.stalled.Load() {
 		refusal = stalledFailure
-	} else if w.inbox.requests(reqs) {
+	} else if w.submitLent(reqs) || w.inbox.requests(reqs) {
 		return
 	}
 	for _, r := range reqs {

@@ -40,7 +40,7 @@ var foreignUnit atomic.Bool
 // may kill the process when it asks the kernel about the clock, as that of Debian's Redis does.
 func ExpectForeignUnit() { foreignUnit.Store(true) }
 
-// clock reads the clocks of the machine for the core. Only the worker uses it.
+// clock reads the clocks of the machine for the core. Only the goroutine that may use the core uses it.
 type clock struct {
 	synced bool
 	asked  time.Duration // time of the latest query of the kernel; 0 if there was none

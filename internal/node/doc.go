@@ -30,7 +30,8 @@
 //     and the methods that only load or set an atomic value. Several lanes apply the entries of different tablets while
 //     the worker waits for them; during a long script, one at a time calls Core.AnnounceBusy. Under diskWait.mu, watchDisk
 //     may end requests in the core while the worker is inside the store, or waits for the sync of entries that it has
-//     evaluated. In the latter wait, any goroutine may read the core's figures under that lock.
+//     evaluated. In the latter wait, any goroutine may read the core's figures under that lock. While a worker that has only polls to
+//     answer sleeps, a session may pass a write to the core under loan.mu (polls.go).
 //   - The pubsub.Hub belongs to the publisher, which guards it with a lock.
 //   - A session belongs to its task, and session.mu guards the fields that others use. One goroutine at a time writes to
 //     its connection. A request belongs to the node from Submit to Ended.
@@ -44,6 +45,7 @@
 // that one session asks the node for all. The comments of server, store, peer and loop give the order of their locks.
 // All other locks are leaves, except these:
 //
+//   - loan.mu is held while the core takes one write. That includes its dry run, which may read the store, and the call of its Owner.
 //   - publisher.mu is held while taking the locks of the transport's Send, so that frames keep their order.
 //   - publisher.stamped is held while the server delivers a message, so that those of two leaders keep their order.
 //   - Saver.mu in operator is held while taking Dump.mu in server.

@@ -309,6 +309,7 @@ func (p *Process) close() {
 
 // end breaks the clients' connections to a process that has ended.
 func (p *Process) end() {
+	p.w.dryRuns += p.core.DryRuns()
 	p.w.watch.ended(p)
 	p.w.ring.died()
 	calls := p.calls

@@ -105,6 +105,8 @@ type Result struct {
 	Direct    int // reads that a session answered without its node's worker
 	Messages  int // published messages, each counted for every subscriber that received it
 	Pipelines Pipelines
+	// DryRuns counts the dry runs that have found no change.
+	DryRuns uint64
 	// Transactions counts the operations of the Transactors that had a reply, and Watches the EXECs of their watchers.
 	Transactions, Watches int
 	// Divided and Central are those of the Transactors.
@@ -211,6 +213,10 @@ func (r *run) result(plan []Fault, settled time.Duration) *Result {
 	res := &Result{
 		Seed: w.cfg.Seed, Trace: w.Trace(), Faults: r.faults, Violations: w.violations, Plan: plan, Began: r.began,
 		Virtual: w.now, Settled: settled, Frames: w.network.traffic.Frames, Bytes: w.network.traffic.Bytes, Steps: w.steps, RingChecks: w.ring.checks,
+	}
+	res.DryRuns = w.dryRuns
+	for _, m := range w.Running() {
+		res.DryRuns += m.Core().DryRuns()
 	}
 	if l != nil {
 		res.Ops, res.OK, res.Uncertain, res.Refused, res.Direct = l.ops, l.OK, l.Uncertain, l.Refused, l.direct

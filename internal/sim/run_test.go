@@ -38,7 +38,7 @@ func newRun(t *testing.T, opts Options) *Result {
 // overwritten value, or waits forever for a reply; `quordsim world --seed N` shows the details.
 func TestWorlds(t *testing.T) {
 	const faults = "swarm,low,names"
-	ringChecks, scripts, supplied, divided := 0, 0, 0, 0
+	ringChecks, scripts, supplied, divided, dryRuns := 0, 0, 0, 0, uint64(0)
 	for i := range uint64(short.Choose(*seeds, 1)) {
 		opts := Options{Config: Config{Seed: *firstSeed + i, Quiet: true}, Mix: newMix(t, faults), Length: time.Duration(short.Choose(*minutes, 0.3) * float64(time.Minute))}
 		opts.Nodes = 3 + int(i)%3
@@ -74,7 +74,12 @@ func TestWorlds(t *testing.T) {
 			if res.OK < res.Ops/4 || res.Ops == 0 {
 				t.Errorf("of %d operations only %d had an answer: too few for a useful run", res.Ops, res.OK)
 			}
+			t.Logf("%d dry runs have found no change", res.DryRuns)
+			dryRuns += res.DryRuns
 		})
+	}
+	if dryRuns == 0 {
+		t.Error("no dry run has answered a write in these worlds")
 	}
 	if scripts == 0 || supplied == 0 || divided == 0 {
 		t.Errorf("these worlds have judged %d scripts, supplied %d, and divided %d commands", scripts, supplied, divided)

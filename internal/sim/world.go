@@ -93,6 +93,7 @@ type World struct {
 	queue     eventQueue
 	steps     uint64
 	ticks     uint64 // of all cores
+	dryRuns   uint64 // Core.DryRuns of the processes that have ended
 	tickets   uint64 // of all searches
 	hosts     int    // commands on many tablets so far
 	machines  []*Machine

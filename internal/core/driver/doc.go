@@ -20,6 +20,8 @@
 //  5. Answer the requests of these entries, which are on disk on a majority.
 //  6. After the sync, send the votes and acknowledgements that have waited for it (Syncs.Persisted).
 //
+// A poll at a node without other work needs no turn (Driver.Polled).
+//
 // A Schedule holds the choices within this order. They change the speed, and every one of them is safe. A node derives its schedule from
 // the Times that it has measured (ADR 61 and 63), and the simulator draws it from its seed.
 //

@@ -54,6 +54,9 @@ type Driver struct {
 	changes  *kv.Write // in the state Ahead: those of the evaluated entries
 	// held has the writes that have arrived during a sync. Each session has one batch under way, which bounds them.
 	held []*request.Request
+	// alone is set if the latest Submit with requests has passed one write to the core. dryRuns is Core.DryRuns before that.
+	alone   bool
+	dryRuns uint64
 }
 
 // New returns a Driver in the state Ready.

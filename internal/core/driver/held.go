@@ -31,7 +31,15 @@ func (d *Driver) Submit(reqs []*request.Request) (writes int) {
 			writes++
 		}
 	}
+	alone := len(reqs) == 1 && writes == 1
+	atOnce := alone && d.Polled()
+	if len(reqs) > 0 {
+		d.alone, d.dryRuns = alone, d.core.DryRuns()
+	}
 	d.core.Submit(reqs)
+	if atOnce {
+		d.core.BeginWrites()
+	}
 	return writes
 }
 
@@ -62,4 +70,10 @@ func (d *Driver) TakeHeld() []*request.Request {
 	held := d.held
 	d.held = nil
 	return held
+}
+
+// Polled reports whether the node has nothing to do but answer polls, one at a time: the latest write came alone, and has changed nothing.
+// Submit then begins the next single write at once, so that a poll needs no turn. Writes that come together still share a dry run or an entry.
+func (d *Driver) Polled() bool {
+	return d.alone && d.core.DryRuns() > d.dryRuns && d.state == Ready && !d.HasWork()
 }

@@ -23,7 +23,7 @@ type Backend interface {
 
 	// Submit starts requests and never blocks. Each request ends exactly once, at the latest after the request timeout without progress;
 	// then any goroutine calls its Owner, possibly before Submit returns. The requests of one call may execute in any
-	// order.
+	// order. The node may use the caller's goroutine for the dry run of a single write.
 	//
 	// The caller may reuse the slice when Submit has returned. It may reuse a request and its bytes when the request
 	// has ended with replies. It must not reuse a request that ended with a Failure, because the node may still read

@@ -190,6 +190,10 @@ func (g *Group) serveRead(now time.Duration, rd read) (size int) {
 	if !g.mayEvaluate(&rd) {
 		return 0
 	}
+	if len(rd.commands) == 0 { // it only confirms the leader after a dry run
+		rd.waiter.Ended(request.Done, nil)
+		return 0
+	}
 	e := g.newEvaluation(now, &rd)
 	e.run(g.cfg.Machine, rd.commands)
 	return g.endRead(now, rd, &e)

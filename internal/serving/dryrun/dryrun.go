@@ -32,6 +32,8 @@ import (
 // Runs makes the dry runs of a node.
 type Runs struct {
 	Node *serving.Host
+	// Unchanged counts the runs that have found no change.
+	Unchanged uint64
 
 	run    statemachine.DryRun
 	budget budget
@@ -60,6 +62,7 @@ func (d *Runs) Answer(g *tablet.Group, r *tablet.Request, full tablet.Fullness) 
 	for i := range r.Commands {
 		d.budget.reward(&r.Commands[i])
 	}
+	d.Unchanged++
 	return g.Read(now, &tablet.Request{Waiter: &answer{r.Waiter, r.Notes, result}}) == request.Accepted
 }
 
