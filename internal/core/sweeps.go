@@ -72,7 +72,7 @@ func (c *Core) CatchUp() {
 			continue
 		}
 		if s.overdue = true; p.group.MayCatchUp(now) {
-			_, err := p.group.CatchUp(now)
+			_, err := p.group.Sweep(now)
 			c.ticks.set(p, min(p.tickAt, now+tablet.SweepAgain))
 			c.endSweep(p, err)
 			c.touch(p)

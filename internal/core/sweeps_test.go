@@ -53,54 +53,56 @@ func TestExpiredKeysDoNotWaitForOtherEntries(t *testing.T) {
 	}
 }
 
-// readFor lets some time pass while a client reads at intervals.
-func (w *world) readFor(n *sim.Machine, d, interval time.Duration) {
+// askFor lets some time pass while a client sends a command on one key at intervals.
+func (w *world) askFor(n *sim.Machine, command string, d, interval time.Duration) {
 	w.t.Helper()
 	for range d / interval {
-		n.Ask("GET", "absent")
+		n.Ask(command, "counter")
 		w.Run(interval)
 	}
 	w.check()
 }
 
-// busyReader is the interval between the reads of a client that keeps a node from catching up.
-const busyReader = 250 * time.Microsecond
+// busyClient is the interval between the requests of a client that keeps a node from catching up.
+const busyClient = 250 * time.Microsecond
 
-// Expired keys go on time beside a client, behind more deleted or renewed keys than the ticks alone would pass.
+// Expired keys go on time beside a busy client, behind 30,000 deleted or renewed keys for each second that they may be late.
 func TestExpiredKeysDoNotWaitBesideAClient(t *testing.T) {
 	const others, life = 60_000, 5 * time.Second
 	for _, c := range []struct {
-		renewed  bool
-		interval time.Duration
-	}{{interval: busyReader}, {renewed: true, interval: 10 * time.Millisecond}} {
-		w, want := newSweepWorld(t, 1, 16<<20), int64(0)
+		renewed bool
+		command string
+		memory  int64
+	}{{false, "GET", 16 << 20}, {true, "GET", 16 << 20}, {true, "INCR", 1}} {
+		w, want := newSweepWorld(t, 1, c.memory), int64(1)
 		n := w.nodes[0]
 		n.SteadyDisk(time.Millisecond)
+		w.must(n, "SET", "counter", "0")
 		w.setMany("first", 1, life-time.Second) // its sweep makes up for the writes
 		names := w.setMany("other", others, life)
 		w.setMany("expires", 30, life) // before the deletions, which would leave these keys to the search
 		dueAt := w.Now() + life
 		if c.renewed {
 			w.setMany("other", others, time.Hour)
-			want = others
+			want += others
 		} else {
 			w.must(n, append([]string{"DEL"}, names...)...)
 		}
 		w.run(dueAt - w.Now())
-		if w.readFor(n, 2*time.Second, c.interval); n.Core().Replica(0).Keys() != want {
+		if w.askFor(n, c.command, 2*time.Second, busyClient); n.Core().Replica(0).Keys() != want {
 			t.Errorf("%+v: %d expired keys wait behind the others", c, n.Core().Replica(0).Keys()-want)
 		}
 	}
 }
 
-// A node removes a backlog without pauses if it is idle, and nearly as fast beside light clients. Beside busy ones it pauses. Its entries are
-// always small.
+// A node removes a backlog without pauses if it is idle, and nearly as fast beside light clients. Beside busy ones it sweeps once at each tick.
+// Its entries are always small.
 func TestAnIdleNodeCatchesUp(t *testing.T) {
-	const keys, ticks, atEachTick, largest = 56_000, 22, 256, 512
+	const keys, ticks, largest = 84_000, 22, 512
 	const period = ticks * 10 * time.Millisecond
 	w := newSweepWorld(t, 1, 16<<20)
 	n := w.nodes[0]
-	n.SteadyDisk(5 * time.Millisecond)
+	n.SteadyDisk(4 * time.Millisecond)
 	w.setMany("k", keys, time.Second)
 	resume := n.Pause()
 	w.run(3 * time.Second)
@@ -108,19 +110,19 @@ func TestAnIdleNodeCatchesUp(t *testing.T) {
 	g := n.Core().Replica(0)
 	removed := func(interval time.Duration) int64 {
 		before, applied := g.Keys(), g.Applied()
-		w.readFor(n, period, interval)
+		w.askFor(n, "GET", period, interval)
 		got := before - g.Keys()
 		if entries := int64(g.Applied() - applied); got > entries*largest {
 			t.Errorf("%d entries remove %d keys", entries, got)
 		}
 		return got
 	}
-	w.readFor(n, period, busyReader) // the first entry also makes up for the writes
-	busy, light, idle := removed(busyReader), removed(2*time.Millisecond), removed(period)
-	if busy == 0 || busy > (ticks+1)*atEachTick {
+	w.askFor(n, "GET", period, busyClient) // the first entry also makes up for the writes
+	busy, light, idle := removed(busyClient), removed(2*time.Millisecond), removed(period)
+	if busy < (ticks-1)*largest || busy > (ticks+1)*largest {
 		t.Errorf("beside a busy client, %d keys go in %d ticks", busy, ticks)
 	}
-	if idle < 2*ticks*atEachTick || light < idle*3/4 || g.Keys() == 0 {
+	if idle < 2*ticks*largest || light < idle*3/4 || g.Keys() == 0 {
 		t.Errorf("in %d ticks, an idle node removes %d keys, and one with a light client %d; %d are left", ticks, idle, light, g.Keys())
 	}
 }
