@@ -52,6 +52,8 @@ const (
 	scanBudget = 256
 	// readAhead is the number of entries that one range read adds to the queue at most. More would save little.
 	readAhead = 32
+	// leastSkip is the number of slots that skipEmpty reads at first.
+	leastSkip = 16
 	// maxQueueDelay is for how many milliseconds the entries of deleted keys may hold the queue up.
 	maxQueueDelay = 500
 )
@@ -89,6 +91,7 @@ type expirySearch struct {
 	databases []record.Database // those with keys
 	limit     int
 	budget    int // remaining range reads
+	skipped   int // slots without an expiry that skipEmpty has found in a row
 	found     int
 	early     int // valid entries whose keys are not due yet
 	bytes     int // of the keys found
@@ -206,11 +209,13 @@ func (f *expirySearch) searchSlots() (err error) {
 	return err
 }
 
-// skipEmpty finds the first slot from index i on with an expiry, and notes that the slots before it have none.
+// skipEmpty looks for the first slot from index i on with an expiry, and notes that the slots before it have none. Its range doubles while it
+// finds none. With the whole rest as its range, each call would pass all deleted entries of a database that has no others.
 func (f *expirySearch) skipEmpty(i int) error {
-	first := len(f.s.times)
+	end := min(i+leastSkip+f.skipped, len(f.s.times))
+	first := end
 	for _, db := range f.databases {
-		lower, upper := record.Range(record.Expiry, db, f.data.first+uint16(i), f.data.last)
+		lower, upper := record.Range(record.Expiry, db, f.data.first+uint16(i), f.data.first+uint16(end-1))
 		f.budget--
 		err := f.r.State.Scan(lower, upper, func(stored, _ []byte) bool {
 			first = min(first, int(record.SlotOf(stored)-f.data.first))
@@ -219,6 +224,9 @@ func (f *expirySearch) skipEmpty(i int) error {
 		if err != nil {
 			return err
 		}
+	}
+	if f.skipped += first - i; first < end {
+		f.skipped = 0
 	}
 	for ; i < first; i++ {
 		if f.s.times[i] == unknownExpiry {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/quorddb/quord/internal/base/short"
+	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/redis/record"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/due"
@@ -128,6 +129,7 @@ func (p *part) indexed() (keys []string) {
 type countedReads struct {
 	kv.Reader
 	gets, scans int
+	slots       int // that the scans have passed
 }
 
 func (c *countedReads) Get(key []byte) ([]byte, error) {
@@ -137,7 +139,38 @@ func (c *countedReads) Get(key []byte) ([]byte, error) {
 
 func (c *countedReads) Scan(lower, upper []byte, fn func(key, value []byte) bool) error {
 	c.scans++
-	return c.Reader.Scan(lower, upper, fn)
+	end := slot.Count
+	if upper[0] == lower[0] {
+		end = int(record.SlotOf(upper))
+	}
+	defer func() { c.slots += end - int(record.SlotOf(lower)) }()
+	return c.Reader.Scan(lower, upper, func(key, value []byte) bool {
+		end = int(record.SlotOf(key)) + 1
+		return fn(key, value)
+	})
+}
+
+// A new leader passes each slot of the index only a few times, because the store takes time for each deleted entry there. It needs few range
+// reads for slots without entries.
+func TestWhatANewLeaderReads(t *testing.T) {
+	for _, keys := range []int{0, 10, 2000} {
+		p := newPart(t)
+		for i := range keys {
+			p.at(someTime, fmt.Sprint("SET k", i, " v PX 1000"))
+		}
+		p.at(someTime, "SET lasting v")
+		p.at(someTime, "MOVE lasting 1") // this database has no entries
+		p.flush()
+		state := &countedReads{Reader: p.store}
+		for s := p.applier.Expiries(); s.Untaken() <= someTime; {
+			if _, err := p.applier.FindExpired(&ReadContext{State: state, Time: someTime, Sizes: &p.state.Sizes}, 10); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if p.mustKnowAllEntries(t); state.scans == 0 || state.scans > 20+20*keys || state.slots > 8*slot.Count {
+			t.Errorf("%d keys: %d range reads pass %d slots", keys, state.scans, state.slots)
+		}
+	}
 }
 
 // Range reads were most of the cost of a key that expires. A lock that is taken and released costs almost nothing.
