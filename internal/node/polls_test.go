@@ -81,12 +81,12 @@ func TestPollsBesideTheWorker(t *testing.T) {
 	eventually(t, "a session gets the core", func() error {
 		for range 100 {
 			pollers[0].must("$-1", "RPOP", "{a}none")
-			var o lentOwner
+			o := lentOwner{loan: &m.node.worker.loan}
 			r := &request.Request{
 				TabletEnd: m.node.worker.core.Slots().Range(0).End, Layout: request.AnyLayout, Write: true, Owner: &o,
 				Commands: []request.Command{request.NewCommand([]byte("RPOP"), []byte("{a}none"))},
 			}
-			if m.node.worker.submitLent([]*request.Request{r}) && o.ended.Load() && r.Failure == nil {
+			if m.node.worker.submitLent([]*request.Request{r}) && o.duringLoan.Load() && r.Failure == nil {
 				return nil
 			}
 		}
@@ -110,7 +110,16 @@ func TestPollsBesideTheWorker(t *testing.T) {
 	all.Wait()
 }
 
-// lentOwner notes the end of a request.
-type lentOwner struct{ ended atomic.Bool }
+// lentOwner notes whether a request has ended while a session had the core.
+type lentOwner struct {
+	loan       *loan
+	duringLoan atomic.Bool
+}
 
-func (o *lentOwner) Ended(*request.Request) { o.ended.Store(true) }
+func (o *lentOwner) Ended(*request.Request) {
+	if o.loan.mu.TryLock() {
+		o.loan.mu.Unlock()
+	} else {
+		o.duringLoan.Store(true)
+	}
+}
