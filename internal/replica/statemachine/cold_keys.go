@@ -247,8 +247,10 @@ func (k *ColdKeys) addStep(c *request.Command) {
 	}
 }
 
-// AddExpired adds the keys that FindExpired will read if it is called with these arguments.
+// AddExpired adds the keys that FindExpired will read if it is called with these arguments. It leaves a late queue to the search, which
+// reads the keys slot by slot, as they lie on disk. In the order of the queue, each key would cost a block of its own.
 func (k *ColdKeys) AddExpired(r *ReadContext, s *ExpirySchedule, limit int) {
+	s.giveUpLateQueue(r.Time)
 	share := s.queueShare(r.Time, limit)
 	s.queue.Peek(r.Time, func(e due.Entry) bool {
 		if !s.isLeftToSearch(e) {

@@ -54,7 +54,7 @@ const (
 	readAhead = 32
 	// leastSkip is the number of slots that skipEmpty reads at first.
 	leastSkip = 16
-	// maxQueueDelay is for how many milliseconds the entries of deleted keys may hold the queue up.
+	// maxQueueDelay is for how many milliseconds deleted or cold keys may hold the queue up.
 	maxQueueDelay = 500
 )
 
@@ -69,8 +69,8 @@ func (d *Data) FindExpired(r *ReadContext, s *ExpirySchedule, limit int) (KeyLis
 	if err == nil {
 		err = f.searchSlots()
 	}
-	if f.mostlyGone && s.queue.Next() <= r.Time-maxQueueDelay { // the index has no entries of deleted keys
-		s.giveUpQueue(r.Time)
+	if f.mostlyGone { // the index has no entries of deleted keys
+		s.giveUpLateQueue(r.Time)
 	}
 	if len(s.taken) == 0 {
 		s.taken = nil

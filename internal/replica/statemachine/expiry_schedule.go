@@ -100,6 +100,13 @@ func (s *ExpirySchedule) SuspendQueue(now int64) {
 	s.taken = nil
 }
 
+// giveUpLateQueue calls giveUpQueue if the first entry is due for maxQueueDelay.
+func (s *ExpirySchedule) giveUpLateQueue(now int64) {
+	if s.queue.Next() <= now-maxQueueDelay {
+		s.giveUpQueue(now)
+	}
+}
+
 // giveUpQueue is like SuspendQueue, but keeps the taken entries.
 func (s *ExpirySchedule) giveUpQueue(now int64) {
 	s.suspendedUntil = now + queueHorizon

@@ -1,6 +1,7 @@
 package statemachine
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -242,5 +243,31 @@ func TestALongQueueIsSuspendedWhole(t *testing.T) {
 	s.SuspendQueue(someTime)
 	if left := p.mustKnowAllEntries(t); held != 2 || left != 0 || p.dueKeys.Used() != 0 {
 		t.Errorf("the queue keeps %d of %d keys, and %d bytes", left, held, p.dueKeys.Used())
+	}
+}
+
+// allCold is a store that has no key in memory.
+type allCold struct{ kv.Fetcher }
+
+func (allCold) Cached([]byte) ([]byte, bool) { return nil, false }
+
+// Cold keys that are late go in their order on disk, so that they share the reads of blocks. Keys that are on time need no search.
+func TestLateColdKeysGoSlotBySlot(t *testing.T) {
+	const keys, life = 100, 10
+	for late, wantOrder := range map[int64]bool{maxQueueDelay - 1: false, maxQueueDelay: true} {
+		p := newPart(t)
+		p.dueKeys.Bytes = 1 << 20
+		p.sweep(t, someTime)
+		for i := range keys {
+			p.fill(0, fmt.Sprint(i), life)
+		}
+		p.flush()
+		r, s := ReadContext{State: p.store, Time: someTime + life + late, Sizes: &p.state.Sizes}, p.applier.Expiries()
+		(&ColdKeys{store: allCold{}}).AddExpired(&r, s, keys)
+		found, err := p.applier.FindExpired(&r, keys)
+		ordered := slices.IsSortedFunc(s.taken, func(a, b due.Entry) int { return cmp.Compare(a.Slot, b.Slot) })
+		if err != nil || found.Len() != keys || ordered != wantOrder {
+			t.Errorf("%d ms late: %d keys are found, in the order of their slots: %t; %v", late, found.Len(), ordered, err)
+		}
 	}
 }
