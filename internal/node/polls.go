@@ -28,17 +28,20 @@ func (w *worker) submitLent(reqs []*request.Request) bool {
 	if len(reqs) != 1 || !reqs[0].Write || w.inbox.signalled.Load() || !w.loan.mu.TryLock() {
 		return false
 	}
-	defer w.loan.mu.Unlock()
-	if !w.loan.lent {
-		return false
-	}
+	submitted := w.loan.lent && w.submitBorrowed(reqs)
+	w.loan.mu.Unlock() // not deferred: after a panic, nobody may use the core again
+	return submitted
+}
+
+// submitBorrowed is the part of submitLent that uses the core.
+func (w *worker) submitBorrowed(reqs []*request.Request) bool {
 	now := w.clock.now()
 	if now.Mono >= w.nextTick {
 		return false
 	}
 	w.core.At(now)
-	w.commits.current += w.driver.Submit(reqs)
-	if !w.driver.Polled() {
+	if writes := w.driver.Submit(reqs); !w.driver.Polled() {
+		w.commits.current += writes
 		w.loan.lent = false
 		w.task.Wake()
 	}

@@ -72,7 +72,7 @@ func (d *Driver) TakeHeld() []*request.Request {
 	return held
 }
 
-// Polled reports whether the node has nothing to do but answer polls, one at a time: the latest write came alone, and has changed nothing.
+// Polled reports whether the node has nothing to do but answer polls, one at a time: the latest write came alone, and a dry run has since found no change.
 // Submit then begins the next single write at once, so that a poll needs no turn. Writes that come together still share a dry run or an entry.
 func (d *Driver) Polled() bool {
 	return d.alone && d.core.DryRuns() > d.dryRuns && d.state == Ready && !d.HasWork()

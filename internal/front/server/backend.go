@@ -21,7 +21,7 @@ type Backend interface {
 	operator.Node
 	users.Store
 
-	// Submit starts requests and never blocks. Each request ends exactly once, at the latest after the request timeout without progress;
+	// Submit starts requests and does not wait for them. Each request ends exactly once, at the latest after the request timeout without progress;
 	// then any goroutine calls its Owner, possibly before Submit returns. The requests of one call may execute in any
 	// order. The node may use the caller's goroutine for the dry run of a single write.
 	//
