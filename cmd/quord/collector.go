@@ -92,7 +92,7 @@ func (g *growth) change(which *int, percent int) {
 // values. So the copies that a large command holds for a moment do not earn four times as much garbage. Beyond
 // muchGarbage, collections are rare enough, and memory counts more.
 func heapPercent(live, scanned, leastGarbage uint64) int {
-	const perScanned, step = 8, 5
+	const perScanned, step = 4, 5
 	const muchGarbage, perScannedBeyond = 512 << 20, 2
 	garbage := min(max(leastGarbage, perScanned*scanned), max(muchGarbage, perScannedBeyond*scanned))
 	return int(min(max(100*garbage/max(live, 1)/step*step, step), busyPercent))
@@ -132,7 +132,7 @@ func (l load) busySince(last load) bool {
 // leastGarbage returns the garbage that a heap with few pointers may gather: about as much as the process has allocated in a quarter of a
 // processor-second since the measurement before. Long values make garbage fast, and would otherwise cause many collections.
 func (l load) leastGarbage(last load) uint64 {
-	const least, most, period = 64 << 20, 128 << 20, time.Second / 4
+	const least, most, period = 32 << 20, 128 << 20, time.Second / 4
 	return uint64(min(max(float64(l.allocated-last.allocated)*float64(period)/float64(max(l.cpu-last.cpu, 1)), least), most))
 }
 

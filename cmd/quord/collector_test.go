@@ -46,7 +46,7 @@ func TestLittleGarbageIsNoLoad(t *testing.T) {
 // A node with few keys stays small under a load of short values, and long values cause no more collections for that.
 func TestTheLeastGarbageFollowsTheAllocations(t *testing.T) {
 	last := load{cpu: time.Minute, allocated: 1 << 40}
-	for perSecond, want := range map[uint64]uint64{0: 64, 100: 64, 400: 100, 2000: 128} { // in MiB
+	for perSecond, want := range map[uint64]uint64{0: 32, 100: 32, 200: 50, 400: 100, 2000: 128} { // in MiB
 		if got := (load{cpu: last.cpu + time.Second, allocated: last.allocated + perSecond<<20}).leastGarbage(last); got != want<<20 {
 			t.Errorf("%d MiB a second earn %d bytes of garbage, want %d MiB", perSecond, got, want)
 		}
@@ -77,14 +77,14 @@ func TestTheLimitFollowsTheIndexes(t *testing.T) {
 	}
 }
 
-// A large command does not multiply a node's memory by five, and a heap that is costly to scan is collected as rarely as ever.
+// A large command does not multiply a node's memory by five, and a heap that is costly to scan is collected rarely.
 func TestLongValuesEarnLittleGarbage(t *testing.T) {
 	var got int
 	g := &growth{set: func(percent int) int { got = percent; return 0 }, load: busyPercent}
 	for _, c := range []struct {
 		live, scanned uint64 // in MiB
 		load, want    int
-	}{{0, 0, busyPercent, 400}, {30, 5, busyPercent, 400}, {100, 50, busyPercent, 400}, {100, 50, idlePercent, 100}, {1000, 100, busyPercent, 50}, {1000, 750, busyPercent, 150}, {128, 5, busyPercent, 100}, {1000, 20, busyPercent, 15}} {
+	}{{0, 0, busyPercent, 400}, {30, 5, busyPercent, 400}, {100, 50, busyPercent, 200}, {100, 100, busyPercent, 400}, {100, 50, idlePercent, 100}, {1000, 100, busyPercent, 40}, {1000, 200, busyPercent, 50}, {1000, 750, busyPercent, 150}, {128, 5, busyPercent, 100}, {1000, 20, busyPercent, 10}} {
 		g.setForLoad(c.load)
 		if g.setForHeap(heapPercent(c.live<<20, c.scanned<<20, 128<<20)); got != c.want {
 			t.Errorf("%+v: the heap may grow by %d %%", c, got)
