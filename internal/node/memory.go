@@ -28,6 +28,9 @@ type cacheShares struct {
 const (
 	// maxJournalBytes bounds the size of the journal that is replayed after a crash, unless the store has many residents.
 	maxJournalBytes = 128 << 20
+	// minChangesBytes holds also where the caches are halved (cacheMemory). Smaller checkpoints would make short writes much costlier.
+	// With larger ones, a flood of long values would exceed the heap's limit in a container of 128 MiB.
+	minChangesBytes = 6 << 20
 	// maxChangesBytes bounds the time of a checkpoint.
 	maxChangesBytes = 384 << 20
 	// maxMemTableBytes bounds a memtable of Pebble. A checkpoint that is larger than half of it needs none.
@@ -41,7 +44,7 @@ const (
 
 func sharesOf(memory config.Size) cacheShares {
 	m := int64(memory)
-	return cacheShares{blocks: m/4 - m/32, strings: m / 32, memTable: maxMemTableBytes, values: m / 4, pages: m / 16, accesses: m / 32, due: m / 32, journal: min(m/8, maxJournalBytes), changes: min(m/8, maxChangesBytes)}
+	return cacheShares{blocks: m/4 - m/32, strings: m / 32, memTable: maxMemTableBytes, values: m / 4, pages: m / 16, accesses: m / 32, due: m / 32, journal: min(m/8, maxJournalBytes), changes: min(max(m/8, minChangesBytes), maxChangesBytes)}
 }
 
 // cacheMemory returns the memory of which the caches get their shares. It is --memory, unless the machine would have no room left for the

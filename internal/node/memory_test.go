@@ -77,6 +77,16 @@ func TestTheRoomForClientsFollowsTheMachine(t *testing.T) {
 	}
 }
 
+// With halved checkpoints, a node in the smallest container would spend much of its time on compactions.
+func TestTheCheckpointsOfASmallMachine(t *testing.T) {
+	for machine, want := range map[config.Size]int64{128 * config.MiB: 6 << 20, 152 * config.MiB: 7 << 20, 256 * config.MiB: 8 << 20} {
+		cfg := &config.Serve{Machine: machine, Memory: config.MinMemory}
+		if got := sharesOf(cacheMemory(cfg)).changes; got != want {
+			t.Errorf("on a machine of %d bytes, a checkpoint is due after %d bytes of changes, want %d", machine, got, want)
+		}
+	}
+}
+
 // Two compactions cannot keep up with the writes of a large machine, and many would exceed the memory of a small node.
 func TestCompactionsGrowWithTheMachine(t *testing.T) {
 	for _, c := range []struct {
