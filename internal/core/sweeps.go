@@ -9,8 +9,9 @@ import (
 	"github.com/quorddb/quord/internal/storage/kv"
 )
 
-// A leader deletes expired keys in small entries, one for each tick. If it falls behind while the node is nearly idle, the entries follow
-// each other without a pause. They stay small, and the host handles its input between two of them, so a client waits for one at most.
+// A leader deletes expired keys in small entries, one for each tick. If it falls behind, the ticks come twice as often, and on a node that is
+// nearly idle the entries follow each other without a pause. They stay small, and the host handles its input between two of them, so a client
+// waits for one at most.
 
 // sweeps is the state of the deletion of expired keys that all tablets of the node share.
 type sweeps struct {
@@ -56,14 +57,21 @@ func (c *Core) endSweep(p *tabletState, err error) {
 // Overdue reports whether CatchUp may have something to do.
 func (c *Core) Overdue() bool { return c.sweeps.overdue }
 
+// TickPause returns the least time between two calls of Tick.
+func (c *Core) TickPause() time.Duration {
+	if c.sweeps.overdue {
+		return tablet.SweepAgain
+	}
+	return 2 * tablet.SweepAgain
+}
+
 // CatchUp begins the next sweep of each tablet that is behind with its expired keys, unless clients keep the node busy. The host calls it when it
 // has neither input nor work. The core may have work afterwards.
 func (c *Core) CatchUp() {
 	s, now := &c.sweeps, c.now.Mono
 	if s.overdue && now >= s.periodEnd {
 		s.beginPeriod(now, c.servedSoFar())
-	}
-	if !s.overdue || !s.catchingUp {
+	} else if !s.overdue || !s.catchingUp {
 		return
 	}
 	s.overdue = false
@@ -71,8 +79,8 @@ func (c *Core) CatchUp() {
 		if c.fatal != nil || p.group == nil || !p.group.Overdue() {
 			continue
 		}
-		if s.overdue = true; p.group.MayCatchUp(now) {
-			_, err := p.group.Sweep(now)
+		if s.overdue = true; s.catchingUp && p.group.MayCatchUp(now) {
+			_, err := p.group.CatchUp(now)
 			c.ticks.set(p, min(p.tickAt, now+tablet.SweepAgain))
 			c.endSweep(p, err)
 			c.touch(p)

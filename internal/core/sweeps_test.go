@@ -95,8 +95,8 @@ func TestExpiredKeysDoNotWaitBesideAClient(t *testing.T) {
 	}
 }
 
-// A node removes a backlog without pauses if it is idle, and nearly as fast beside light clients. Beside busy ones it sweeps once at each tick.
-// Its entries are always small.
+// A node removes a backlog without pauses if it is idle, and nearly as fast beside light clients. Beside busy ones it sweeps twice in the time
+// of a usual tick, with entries of half the size, for which they wait less.
 func TestAnIdleNodeCatchesUp(t *testing.T) {
 	const keys, ticks, largest = 84_000, 22, 512
 	const period = ticks * 10 * time.Millisecond
@@ -108,7 +108,7 @@ func TestAnIdleNodeCatchesUp(t *testing.T) {
 	w.run(3 * time.Second)
 	resume()
 	g := n.Core().Replica(0)
-	removed := func(interval time.Duration) int64 {
+	removed := func(interval time.Duration, largest int64) int64 {
 		before, applied := g.Keys(), g.Applied()
 		w.askFor(n, "GET", period, interval)
 		got := before - g.Keys()
@@ -118,7 +118,7 @@ func TestAnIdleNodeCatchesUp(t *testing.T) {
 		return got
 	}
 	w.askFor(n, "GET", period, busyClient) // the first entry also makes up for the writes
-	busy, light, idle := removed(busyClient), removed(2*time.Millisecond), removed(period)
+	busy, light, idle := removed(busyClient, largest/2), removed(2*time.Millisecond, largest), removed(period, largest)
 	if busy < (ticks-1)*largest || busy > (ticks+1)*largest {
 		t.Errorf("beside a busy client, %d keys go in %d ticks", busy, ticks)
 	}

@@ -46,7 +46,6 @@ type Process struct {
 }
 
 const (
-	tickEvery = 10 * time.Millisecond
 	// dialEvery is the interval at which a process looks for missing connections.
 	dialEvery = 100 * time.Millisecond
 	// maxTurns bounds the turns that follow from one event; correct code stays below it.
@@ -55,7 +54,7 @@ const (
 
 // begin starts the process's periodic tasks.
 func (p *Process) begin() {
-	p.every(tickEvery, p.tick)
+	p.every(p.core.TickPause, p.tick)
 	p.beginMessaging()
 	var dial func()
 	dial = func() {
@@ -78,8 +77,8 @@ func (p *Process) tick() {
 	p.busy = false
 }
 
-// every runs fn periodically. A paused process runs it once when it resumes.
-func (p *Process) every(d time.Duration, fn func()) {
+// every runs fn again after each pause. A paused process runs it once when it resumes.
+func (p *Process) every(pause func() time.Duration, fn func()) {
 	due := false
 	var again func()
 	again = func() {
@@ -90,7 +89,7 @@ func (p *Process) every(d time.Duration, fn func()) {
 			due = true
 			p.post(func() { due = false; fn() })
 		}
-		p.w.after(d, again)
+		p.w.after(pause(), again)
 	}
 	again()
 }

@@ -104,6 +104,11 @@ func TestAReadOfExpiredFieldsWaitsForOneEntry(t *testing.T) {
 // If the replicas need long to delete expired data, they have time for other work before the next sweep. That also holds if the leader's node
 // is idle, because the followers may have clients.
 func TestSlowSweepsRest(t *testing.T) {
+	t.Run("at ticks", func(t *testing.T) { slowSweepsRest(t, (*Group).Sweep) })
+	t.Run("catching up", func(t *testing.T) { slowSweepsRest(t, (*Group).CatchUp) })
+}
+
+func slowSweepsRest(t *testing.T, begin func(*Group, time.Duration) (bool, error)) {
 	for _, took := range []time.Duration{quickSweep, 100 * time.Millisecond, time.Minute} {
 		w := grown(t, 1, 1, 1)
 		c, l := w.newClient(0), w.nodes[0]
@@ -116,7 +121,7 @@ func TestSlowSweepsRest(t *testing.T) {
 		sweep := func() (proposed bool) {
 			before := l.group.lastIndex()
 			l.do(func() {
-				if more, err := l.group.Sweep(now); !more || err != nil {
+				if more, err := begin(l.group, now); !more || err != nil {
 					t.Errorf("more is %t, %v", more, err)
 				}
 			})
@@ -178,33 +183,28 @@ func TestASweepOfScatteredKeysCountsAsFull(t *testing.T) {
 	})
 }
 
-// A cluster with a few large tablets deletes expired keys as fast as one with many small ones. A small tablet sweeps more only if it is overdue.
+// A cluster with a few large tablets deletes expired keys as fast as one with many small ones.
 func TestALargeTabletSweepsMore(t *testing.T) {
 	const keys = (2 + maxSweepScale) * sweepLimit
-	for _, c := range []struct {
-		size, scale int64
-		late        time.Duration
-	}{{0, 1, time.Second / 2}, {0, overdueSweepScale, 2 * time.Second}, {5 << 29, 3, time.Second / 2}, {100 << 30, maxSweepScale, 2 * time.Second}} {
+	for size, want := range map[int64]int64{0: sweepLimit, 5 << 29: 3 * sweepLimit, 100 << 30: maxSweepScale * sweepLimit} {
 		w := grown(t, 1, 1, 1)
 		l := w.nodes[0]
 		l.tickAt = l.mono() + time.Hour // the test calls Sweep itself
-		sweep := func() {
-			_, err := l.group.Sweep(l.mono())
-			l.must(err)
-		}
-		l.do(sweep) // a slot that was never searched counts as overdue
 		set := []string{"MSETEX", fmt.Sprint(keys)}
 		for i := range keys {
 			set = append(set, key(fmt.Sprint(i)), "v")
 		}
 		w.newClient(0).expect(":1\r\n", append(set, "PX", "1000")...)
-		w.pass(time.Second + c.late)
-		l.group.head.state.Sizes.Bytes[0] += c.size
-		for _, want := range []int64{sweepLimit, c.scale * sweepLimit} {
+		w.pass(2 * time.Second)
+		l.group.head.state.Sizes.Bytes[0] += size
+		for _, want := range []int64{sweepLimit, want} {
 			before := l.group.Keys()
-			l.do(sweep)
+			l.do(func() {
+				_, err := l.group.Sweep(l.mono())
+				l.must(err)
+			})
 			if w.pass(SweepAgain); before-l.group.Keys() != want {
-				t.Errorf("%+v: the tablet has deleted %d keys, want %d", c, before-l.group.Keys(), want)
+				t.Errorf("a tablet of %d bytes has deleted %d keys, want %d", size, before-l.group.Keys(), want)
 			}
 		}
 	}

@@ -15,8 +15,8 @@ const (
 	sweepLimit    = 256
 	maxSweepScale = 8
 	maxSweep      = 8192
-	// overdueSweepScale is the least scale of an overdue tablet. A client that arrives waits for one sweep, so a larger one would delay it.
-	overdueSweepScale = 2
+	// idleSweepScale is the least scale of CatchUp. A client that arrives waits for one sweep, so a larger one would delay it.
+	idleSweepScale = 2
 	// SweepAgain is the pause after which Sweep should be called again if it reports more.
 	SweepAgain = 5 * time.Millisecond
 	// After a sweep that took longer than quickSweep, the replicas have sweepRest times the excess for other work, but at most maxSweepRest. The
@@ -26,7 +26,7 @@ const (
 	maxSweepRest                = time.Second
 	// busySweep is the number of keys from which a sweep counts as full, although it has left none. So the keys of a steady load go in small entries.
 	busySweep = sweepLimit / 8
-	// overdueAfter is how many milliseconds a key has to be due until its tablet is overdue. With less, a search would find
+	// overdueAfter is how many milliseconds a key has to be due until CatchUp follows the sweeps. With less, a search would find
 	// only one key in each slot.
 	overdueAfter = 1000
 )
@@ -48,15 +48,23 @@ type sweep struct {
 	fetchedLimit int
 }
 
+// Sweep proposes to delete expired keys, if there may be any. more reports that it should be called again after SweepAgain. A new
+// sweep waits until the previous one is applied; otherwise a leader without a majority would propose the same keys
+// for ever.
+func (g *Group) Sweep(now time.Duration) (more bool, err error) { return g.sweep(now, false) }
+
 // Overdue reports whether this replica leads, and its last sweep has left keys that are long due.
 func (g *Group) Overdue() bool { return g.clock.sweep.overdue && g.Serving() }
 
-// MayCatchUp reports whether the tablet is Overdue, and nothing holds the next sweep up. A node that is nearly idle then calls Sweep without
-// waiting for a tick. The rest after a slow sweep still applies, because the other replicas may have clients.
+// MayCatchUp reports whether the tablet is Overdue, and nothing holds the next sweep up.
 func (g *Group) MayCatchUp(now time.Duration) bool {
 	s := &g.clock.sweep
 	return g.Overdue() && now >= s.restedAt && !s.fetching && !g.awaitsSweep() && !g.clock.merges.delaySweep(now)
 }
+
+// CatchUp is like Sweep with a larger entry. A node that is nearly idle calls it whenever MayCatchUp is true. It keeps the rest after a slow
+// sweep, because the other replicas may have clients.
+func (g *Group) CatchUp(now time.Duration) (more bool, err error) { return g.sweep(now, true) }
 
 // awaitsSweep reports whether the entry of the last sweep has yet to be applied.
 func (g *Group) awaitsSweep() bool {
@@ -64,10 +72,7 @@ func (g *Group) awaitsSweep() bool {
 	return s.underWay && s.entry.Term == g.term && s.entry.Index > g.head.applied.Index
 }
 
-// Sweep proposes to delete expired keys, if there may be any. more reports that it should be called again after SweepAgain. A new
-// sweep waits until the previous one is applied; otherwise a leader without a majority would propose the same keys
-// for ever.
-func (g *Group) Sweep(now time.Duration) (more bool, err error) {
+func (g *Group) sweep(now time.Duration, idle bool) (more bool, err error) {
 	s, schedule := &g.clock.sweep, g.applier.Expiries()
 	if !g.Serving() {
 		return false, nil
@@ -94,7 +99,7 @@ func (g *Group) Sweep(now time.Duration) (more bool, err error) {
 	if now < s.restedAt && added < sweepLimit || g.clock.merges.delaySweep(now) || s.fetching {
 		return true, nil
 	}
-	r, limit, cold := g.readContext(now), g.sweepSize(), s.fetchedAt != 0
+	r, limit, cold := g.readContext(now), g.sweepSize(idle), s.fetchedAt != 0
 	if cold { // the keys that have expired since are not fetched
 		r.Time, limit = min(r.Time, s.fetchedAt), s.fetchedLimit
 	} else if g.fetchForSweep(&r, limit) {
@@ -121,13 +126,13 @@ func (g *Group) Sweep(now time.Duration) (more bool, err error) {
 }
 
 // sweepSize returns the number of keys that the next sweep expires at most.
-func (g *Group) sweepSize() int {
+func (g *Group) sweepSize(idle bool) int {
 	if !g.clock.sweep.full {
 		return sweepLimit
 	}
 	scale := int(min(max(g.head.state.Sizes.Bytes.Total(), 0)>>30+1, maxSweepScale))
-	if g.clock.sweep.overdue {
-		scale = max(scale, overdueSweepScale)
+	if idle {
+		scale = max(scale, idleSweepScale)
 	}
 	return min(scale*sweepLimit+2*g.applier.Expiries().Added(), maxSweep)
 }
