@@ -44,7 +44,7 @@ func (s *Store) refuseFormat0() error {
 		return nil
 	}
 	return fmt.Errorf("%w (commit 6c19df5), which this build does not serve; nothing in it was changed: "+
-		"start a new cluster in new directories, and copy the data with tools/migrate-format0.sh (see doc/upgrading.md)", ErrFormat0)
+		"start a new cluster in new directories, and copy the data with tools/migrate-format0.sh (see CHANGELOG.md, Upgrade steps from format 0)", ErrFormat0)
 }
 
 // probeLogger drops the messages of a read-only Pebble, which has no background work.
