@@ -76,3 +76,27 @@ func TestLimitsOfAUser(t *testing.T) {
 		t.Errorf("after a restore and a restart, the user has %+v", u)
 	}
 }
+
+// A script that may write, but changes nothing, takes no log entry. Its work counts all the same, at the leader and through another node.
+func TestPollsCountAsWork(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, cluster.Config{Nodes: 2, Tablets: 1})
+	ctx := within(t, 3*time.Minute, "the test")
+	leader, other, err := c.Leader(ctx, "k")
+	must(t, err)
+	db := client(t, leader)
+	poll, err := db.ScriptLoad(ctx, "for i = 1, 3e4 do end return 1").Result() // short enough for a dry run
+	must(t, err)
+	must(t, db.Do(ctx, "ACL", "SETUSER", "reports", "on", "nopass", "~*", "+@all", "-@dangerous").Err())
+	must(t, c.Do(ctx, leader, "users", "limit", "reports", "--max-work", "0.01%"))
+	for _, n := range []*cluster.Node{leader, other} {
+		reports := poolOf(t, n, "reports", 1)
+		var err error
+		for i := 0; i < 20 && err == nil; i++ {
+			err = reports.EvalSha(ctx, poll, []string{"k"}).Err()
+		}
+		if !redis.IsTryAgainError(err) {
+			t.Errorf("at %s, 20 polls end with %v", n.Addr, err)
+		}
+	}
+}

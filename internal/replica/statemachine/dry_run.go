@@ -3,6 +3,7 @@ package statemachine
 import (
 	"github.com/quorddb/quord/internal/redis/eviction"
 	"github.com/quorddb/quord/internal/redis/record"
+	"github.com/quorddb/quord/internal/redis/worklog"
 )
 
 // A dry run gives up beyond dryWork, plus dryWorkEach for each command, and beyond maxDryWork in any case. Work is about nanoseconds, and also
@@ -22,6 +23,7 @@ type DryRun struct {
 	work      int
 	runs      uint64
 	changed   ChangeFunc // gives up
+	workLog   *worklog.Log
 }
 
 // DryResult is the result of a dry run.
@@ -58,6 +60,7 @@ func (d *DryRun) evaluate(a *Applier, index uint64, e *Entry, lookups *Lookups, 
 	}
 	d.runs++
 	d.state, d.tx, d.last, d.work = a.state, Tx{store: a.tx.store}, 0, 0
+	d.workLog = a.long.workLog()
 	d.allowance = Allowance{Bytes: min(dryWork+dryWorkEach*len(e.Commands), maxDryWork), Claim: func() bool { return false }}
 	m := &d.context
 	a.begin(m, &d.tx, index, e, false)

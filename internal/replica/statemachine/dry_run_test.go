@@ -18,6 +18,7 @@ import (
 	"github.com/quorddb/quord/internal/redis/eviction"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/script"
+	"github.com/quorddb/quord/internal/redis/worklog"
 	"github.com/quorddb/quord/internal/replica/backlog"
 	"github.com/quorddb/quord/internal/replica/txn"
 )
@@ -251,6 +252,24 @@ func TestALongPipelineOfPollsIsBounded(t *testing.T) {
 		if r := p.run(polls(110)...); r.Replies != nil || r.Work > maxDryWork+each {
 			t.Errorf("%s beyond the bound: the dry run goes on for the work of %d ns, and has %d replies", poll.Args[0], r.Work, len(r.Replies))
 		}
+	}
+}
+
+// The limit of a user's work also holds for writes that change nothing.
+func TestADryRunNotesItsWork(t *testing.T) {
+	p := newDryPart(t, false)
+	p.applier.long = new(LongValues)
+	log, costly := &p.applier.long.Work, p.known("for i = 1, 3e4 do end")
+	before := log.Count()
+	r := p.run(costly)
+	if r.Replies == nil || r.Work < worklog.Least {
+		t.Fatalf("the dry run has the work of %d ns, and answers %q: the test proves nothing", r.Work, r.Replies)
+	}
+	dry := log.AppendSince(nil, before).Find(&costly, nil)
+	before = log.Count()
+	p.log(costly)
+	if logged := log.AppendSince(nil, before).Find(&costly, nil); dry == 0 || dry != logged {
+		t.Errorf("a dry run notes the work of %d ns, and an entry %d", dry, logged)
 	}
 }
 

@@ -14,7 +14,13 @@ func (l *LongValues) workLog() *worklog.Log {
 }
 
 // NoteWork implements worklog.Noter.
-func (v *writeView) NoteWork(c *request.Command, work int) { v.m.Long.workLog().Note(c, work) }
+func (v *writeView) NoteWork(c *request.Command, work int) {
+	if d := v.m.dry; d != nil { // its context has no LongValues
+		d.workLog.Note(c, work)
+		return
+	}
+	v.m.Long.workLog().Note(c, work)
+}
 
 // NoteWork implements worklog.Noter.
 func (v *readView) NoteWork(c *request.Command, work int) { v.r.Known.workLog().Note(c, work) }
