@@ -20,7 +20,8 @@ import (
 	"github.com/quorddb/quord/test/workload"
 )
 
-// The group archive measures a backup and its restore beside Valkey's SAVE and load of the same keys, the lag of `quord backup --follow`, and the replay of its files.
+// The group archive measures a backup and its restore beside Valkey's SAVE and load of the same keys, the lag of `quord backup --follow`, the replay of its files,
+// and what a change costs a standby.
 
 const (
 	quordRestore = "Quord, 1 node, restore"
@@ -45,7 +46,14 @@ func archiveSystems(o options) []system {
 	v := &redisServer{resp: resp{name: valkeyLoad, loads: []load{saving, loading}}, work: o.work, flags: []string{"--enable-debug-command", "local"}}
 	three := &quord{resp: resp{name: quordArchive, loads: []load{highestRate, archiving, replaying}}, nodes: 3}
 	small := &quord{resp: resp{name: quordSmall, loads: []load{saving, savingInUse}}, nodes: 1, flags: []string{"--memory", "576MiB"}}
-	return []system{driven{q, &q.resp, restorer{q: q}}, driven{small, &small.resp, saver{}}, driven{v, &v.resp, reloader{}}, driven{three, &three.resp, new(archiver)}}
+	source := &quord{resp: resp{name: quordSource, loads: []load{changingBoard}}, nodes: 1}
+	return []system{
+		driven{q, &q.resp, restorer{q: q}},
+		driven{small, &small.resp, saver{}},
+		driven{v, &v.resp, reloader{}},
+		driven{three, &three.resp, new(archiver)},
+		driven{source, &source.resp, standbyDriver{}},
+	}
 }
 
 // verb runs quord. It returns the output, and a measurement of one operation with the processor time of that process.
@@ -185,28 +193,16 @@ func (a *archiver) run(ctx context.Context, o options, server *resp, l load) (m 
 
 // archive measures the writes beside a follower. Its p99 is the highest lag.
 func (a *archiver) archive(ctx context.Context, o options, server *resp, dest string) (m measurement, err error) {
-	binary, err := cluster.Binary()
-	if err != nil {
-		return m, err
-	}
 	ctx, cancel := context.WithTimeout(ctx, o.duration+10*time.Minute)
 	defer cancel()
-	follower := exec.CommandContext(ctx, binary, "backup", dest, "--follow", "--addr", server.addrs[0])
-	follower.Stderr = os.Stderr
-	taken, err := follower.StdoutPipe()
-	if err == nil {
-		err = follower.Start()
-	}
+	follower, err := startArchiver(ctx, dest, server.addrs[0])
 	if err != nil {
 		return m, err
 	}
 	defer func() {
-		err = errors.Join(err, follower.Process.Signal(os.Interrupt), follower.Wait())
+		err = errors.Join(err, interrupt(follower))
 		m.verbCPU = follower.ProcessState.UserTime() + follower.ProcessState.SystemTime()
 	}()
-	if _, err := taken.Read(make([]byte, 1024)); err != nil { // the line about its first backup
-		return m, fmt.Errorf("the follower has taken no backup: %w", err)
-	}
 	lag, begun := make(chan time.Duration), time.Now()
 	writing, stop := context.WithCancel(ctx)
 	go func() {
@@ -223,6 +219,30 @@ func (a *archiver) archive(ctx context.Context, o options, server *resp, dest st
 	stop()
 	return measurement{operations: report.Operations, perSecond: report.PerSecond, p99: <-lag}, err
 }
+
+// startArchiver starts `quord backup --follow`, and waits for its first backup.
+func startArchiver(ctx context.Context, dest, addr string) (*exec.Cmd, error) {
+	binary, err := cluster.Binary()
+	if err != nil {
+		return nil, err
+	}
+	follower := exec.CommandContext(ctx, binary, "backup", dest, "--follow", "--addr", addr)
+	follower.Stderr = os.Stderr
+	taken, err := follower.StdoutPipe()
+	if err == nil {
+		err = follower.Start()
+	}
+	if err != nil {
+		return nil, err
+	}
+	if _, err := taken.Read(make([]byte, 1024)); err != nil { // the line about its first backup
+		return nil, errors.Join(fmt.Errorf("the follower has taken no backup: %w", err), follower.Wait())
+	}
+	return follower, nil
+}
+
+// interrupt ends a process as Ctrl-C does.
+func interrupt(cmd *exec.Cmd) error { return errors.Join(cmd.Process.Signal(os.Interrupt), cmd.Wait()) }
 
 // archivedUntil returns the time in the name of an archive's last file.
 func archivedUntil(dest string) time.Time {
@@ -245,6 +265,7 @@ func writeArchive(out io.Writer, o options, r *results) {
 		fmt.Fprintf(out, "| `quord restore --at latest --dry-run` replays them | %.0f a second | command %.1f us a change |\n",
 			m.perSecond, float64(m.verbCPU.Microseconds())/float64(m.operations))
 	}
+	writeStandby(out, r)
 	seconds := func(m measurement) float64 { return m.cpu * float64(m.operations) / 1e6 }
 	saved, compared := r.median(valkeyLoad, saving)
 	if m, ok := r.median(quordRestore, saving); ok && compared {
