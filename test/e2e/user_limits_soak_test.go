@@ -35,7 +35,7 @@ func TestNoTeamStarvesAnother(t *testing.T) {
 		user, shop := fmt.Sprint("reports", i), client(t, row.at)
 		must(t, db.Do(ctx, "ACL", "SETUSER", user, "on", "nopass", "~*", "+@all", "-@dangerous").Err())
 		must(t, c.Do(ctx, leader, "users", "limit", user, "--max-work", "10%"))
-		alone, _ := getRate(ctx, t, shop, period/4)
+		alone, _ := getRate(ctx, t, shop, period/2)
 		before, err := c.Metric(ctx, "quord_user_work_seconds_total")
 		must(t, err)
 		begun := time.Now()
@@ -44,9 +44,12 @@ func TestNoTeamStarvesAnother(t *testing.T) {
 		scripts := stop()
 		after, err := c.Metric(ctx, "quord_user_work_seconds_total")
 		must(t, err)
+		took := time.Since(begun)
+		later, _ := getRate(ctx, t, shop, period/2) // the speed of a machine drifts
+		alone = (alone + later) / 2
 		t.Logf("%2d connections at %-12s: %.2f of the rate (%.0f of %.0f GETs a second), the longest took %v; %d scripts were %.1f%% of a core",
-			row.connections, row.where, beside/alone, beside, alone, longest.Round(time.Millisecond), scripts, 100*(after-before)/time.Since(begun).Seconds())
-		if scripts == 0 || (after-before)*float64(scripts-3)/float64(scripts) > 0.1*(time.Since(begun)+time.Second).Seconds() { // three may begin before the first has ended
+			row.connections, row.where, beside/alone, beside, alone, longest.Round(time.Millisecond), scripts, 100*(after-before)/took.Seconds())
+		if scripts == 0 || (after-before)*float64(scripts-3)/float64(scripts) > 0.1*(took+time.Second).Seconds() { // three may begin before the first has ended
 			t.Errorf("%d scripts were %.1f s of work", scripts, after-before)
 		}
 	}
