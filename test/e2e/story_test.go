@@ -263,9 +263,15 @@ type jobQueue struct {
 
 func (p *jobProgram) start(ctx context.Context, t *testing.T, n *cluster.Node) *jobQueue {
 	t.Helper()
-	args := p.command(n.Addr)
+	return p.startAt(ctx, t, n.Addr)
+}
+
+// startAt is like start. The address may begin with USER:PASSWORD@.
+func (p *jobProgram) startAt(ctx context.Context, t *testing.T, addr string) *jobQueue {
+	t.Helper()
+	args := p.command(addr)
 	q := &jobQueue{cmd: exec.CommandContext(ctx, args[0], args[1:]...)}
-	q.cmd.Env, q.cmd.Stderr = append(os.Environ(), "REDIS_URL=redis://"+n.Addr), &q.errors
+	q.cmd.Env, q.cmd.Stderr = append(os.Environ(), "REDIS_URL=redis://"+addr), &q.errors
 	out, err := q.cmd.StdoutPipe()
 	must(t, err)
 	q.in, err = q.cmd.StdinPipe()

@@ -1,7 +1,7 @@
 // Adds and completes jobs of BullMQ with its default names and settings, until the input ends. For each line of input it prints
 // "ok" and the number of done jobs, when there are 20 more. Any error, and any job that is not done exactly once, makes it fail.
 //
-// Usage: story.js ADDRESS
+// Usage: story.js [USER:PASSWORD@]ADDRESS
 //
 // AHEAD in the environment bounds the jobs that are added and not done; the default is 20. A worker needs fewer commands for a job
 // if the next one is waiting, so only 1 gives each job the same commands.
@@ -10,8 +10,8 @@ import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Queue, Worker } from "bullmq";
 
-const [host, port] = process.argv[2].split(":");
-const options = { connection: { host, port: Number(port) } };
+const { hostname: host, port, username, password } = new URL("redis://" + process.argv[2]);
+const options = { connection: { host, port: Number(port), username, password } };
 const ahead = Number(process.env.AHEAD ?? 20);
 const runs = []; // by job
 let done = 0;

@@ -1,7 +1,7 @@
 """Adds and completes tasks of Celery with its default names and settings, until the input ends. For each line of input it prints
 "ok" and the number of done tasks, when there are 20 more. Any error, and any task that is not done exactly once, makes it fail.
 
-Usage: story.py ADDRESS
+Usage: story.py [USER:PASSWORD@]ADDRESS
 """
 import logging
 import os

@@ -1,7 +1,9 @@
 # Adds and completes jobs of Sidekiq with its default names and settings, until the input ends. For each line of input it prints
 # "ok" and the number of done jobs, when there are 20 more. Any error, and any job that is not done exactly once, makes it fail.
 #
-# Usage: REDIS_URL=redis://ADDRESS sidekiq --require ./story.rb
+# Usage: REDIS_URL=redis://[USER:PASSWORD@]ADDRESS sidekiq --require ./story.rb
+#
+# PAUSE in the environment gives the seconds between two new jobs; the default is 0.03.
 Redis.silence_deprecations = true
 $stdout.sync = true
 RUNS = Queue.new # the numbers of the jobs that have run
@@ -32,7 +34,7 @@ def tell_story
         Count.perform_async(added)
         added += 1
       end
-      sleep 0.03
+      sleep Float(ENV.fetch("PAUSE", 0.03))
     end
   end
   await = ->(count) { sleep 0.02 while RUNS.size < count && producer.status != nil }
