@@ -40,6 +40,9 @@ const (
 // Kind groups the pipelines that probably cost the same, such as those that begin with one script. The caller bounds their number.
 type Kind uint64
 
+// Plain is a flag of the kinds that are hardly ever costly. Any number of their pipelines can overdraw before their cost is known.
+const Plain Kind = 1 << 63
+
 // bucket is counted in the time that it takes to fill: it is, or was, empty at this time.
 type bucket time.Duration
 
@@ -125,7 +128,11 @@ func (l *Limiter) Overdraw(t *Turn, now time.Duration) (granted bool) {
 	if t.waiting == nil {
 		return true
 	}
-	cost := l.costOf(t.kind, lastGuess)
+	guess := lastGuess
+	if t.kind&Plain != 0 {
+		guess = 0
+	}
+	cost := l.costOf(t.kind, guess)
 	if need := overdraftNeed * cost; need > burst || !l.overdraft.hasCredit(now-need) {
 		return false
 	}

@@ -230,14 +230,16 @@ func (t *turn) shorten(timeout time.Duration) time.Duration {
 
 var kindSeed = maphash.MakeSeed()
 
-// kindOf returns the kind of a pipeline that begins with a command. The scripts are spread over 256 kinds.
+// kindOf returns the kind of a pipeline that begins with a command. The scripts are spread over 4,096 kinds.
 func (c *session) kindOf(e *entry, args [][]byte) quota.Kind {
-	kind := quota.Kind(maphash.String(kindSeed, e.name))
-	if e.spec.IsScript() {
-		kind += quota.Kind(maphash.Bytes(kindSeed, args[1]) % 256)
-	}
-	if queue := c.transaction.queue; e.name == "exec" && len(queue) > 0 {
-		kind += c.kindOf(queue[0].entry, queue[0].args)
+	kind := quota.Kind(maphash.String(kindSeed, e.name)) &^ quota.Plain
+	switch queue := c.transaction.queue; {
+	case e.name == "exec" && len(queue) > 0:
+		kind ^= c.kindOf(queue[0].entry, queue[0].args)
+	case e.spec.IsScript():
+		kind ^= quota.Kind(maphash.Bytes(kindSeed, args[1]) % 4096)
+	case e.spec.IsWrite() || e.spec.Flags&eval.Fast != 0: // a worker may lose a job whose write is refused
+		kind |= quota.Plain
 	}
 	return kind
 }

@@ -98,6 +98,25 @@ func TestWorkBeyondTheLimitWaits(t *testing.T) {
 	})
 }
 
+// Many workers write at once while their user is in debt, and the cost of their commands is still unknown.
+func TestTheFirstPlainWritesAreNotRefused(t *testing.T) {
+	withLimits(t, "maxwork 0.1%", func(_ *testServer, _ *client, login func() *client) {
+		login().overdraw(50)
+		var writers, transactions []*client
+		for range 10 {
+			writers, transactions = append(writers, login()), append(transactions, login())
+		}
+		for i := range writers {
+			writers[i].sendAll("SETEX k 100 v")
+			transactions[i].sendAll("MULTI", "DEL none", "EXEC")
+		}
+		for i := range writers {
+			writers[i].wantReplies(`"OK"`)
+			transactions[i].wantReplies(`"OK"`, `"QUEUED"`, "[(integer) 0]")
+		}
+	})
+}
+
 // A transaction runs wholly or not at all, wherever the budget ends.
 func TestATransactionWaitsAtExec(t *testing.T) {
 	withLimits(t, "maxwork 0.01%", func(_ *testServer, admin *client, login func() *client) {
