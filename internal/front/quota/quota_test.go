@@ -115,6 +115,23 @@ func TestNewKindsStayWithinTheShare(t *testing.T) {
 	}
 }
 
+// The workers of a user in debt all get their first plain command through. Three may try another command of unknown cost.
+func TestFirstPipelinesOverdraw(t *testing.T) {
+	for kind, want := range map[Kind]int{1 | Plain: 40, 1: 3} {
+		l, granted := limiterOf(0.1), 0
+		l.Charge(time.Second, 0)
+		for range 40 {
+			turn := &Turn{Wake: func() {}}
+			if l.Ask(turn, kind, 0); l.Overdraw(turn, 800*ms) {
+				granted++
+			}
+		}
+		if granted != want {
+			t.Errorf("%d pipelines of kind %x overdraw, want %d", granted, kind, want)
+		}
+	}
+}
+
 // Within its share, a user with many connections is as fast as one without a limit.
 func TestCheapPipelinesRunSideBySide(t *testing.T) {
 	const work, took = 5 * time.Microsecond, 10 * ms

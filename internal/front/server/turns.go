@@ -236,12 +236,22 @@ func (c *session) kindOf(e *entry, args [][]byte) quota.Kind {
 	switch queue := c.transaction.queue; {
 	case e.name == "exec" && len(queue) > 0:
 		kind ^= c.kindOf(queue[0].entry, queue[0].args)
+		for i := range queue {
+			if !isPlain(queue[i].entry.spec) {
+				return kind &^ quota.Plain
+			}
+		}
 	case e.spec.IsScript():
 		kind ^= quota.Kind(maphash.Bytes(kindSeed, args[1]) % 4096)
-	case e.spec.IsWrite() || e.spec.Flags&eval.Fast != 0: // a worker may lose a job whose write is refused
+	case isPlain(e.spec):
 		kind |= quota.Plain
 	}
 	return kind
+}
+
+// isPlain reports whether a command is fast, or writes one key. Workers keep their jobs with such commands.
+func isPlain(s *eval.Spec) bool {
+	return s.Flags&eval.Fast != 0 || s.IsWrite() && !s.HasSeveralKeys()
 }
 
 // payTurn charges the user for a batch that has run on a turn, and for bytes that the session has not counted since then. The turn ends unless the pipeline goes on.

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bytes"
 	"strconv"
 	"strings"
 	"testing"
@@ -8,7 +9,9 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/base/format"
+	"github.com/quorddb/quord/internal/front/quota"
 	"github.com/quorddb/quord/internal/front/report"
+	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/redis/resp"
 	"github.com/quorddb/quord/internal/redis/worklog"
@@ -98,23 +101,30 @@ func TestWorkBeyondTheLimitWaits(t *testing.T) {
 	})
 }
 
-// Many workers write at once while their user is in debt, and the cost of their commands is still unknown.
-func TestTheFirstPlainWritesAreNotRefused(t *testing.T) {
-	withLimits(t, "maxwork 0.1%", func(_ *testServer, _ *client, login func() *client) {
-		login().overdraw(50)
-		var writers, transactions []*client
-		for range 10 {
-			writers, transactions = append(writers, login()), append(transactions, login())
+// The commands with which workers keep their jobs are plain, and those that may be costly are not.
+func TestWhichPipelinesArePlain(t *testing.T) {
+	for commands, want := range map[string]bool{
+		"SETEX k 100 v":                 true,
+		"HGET h f":                      true,
+		"ZREM z job;HDEL h job;EXEC":    true,
+		"SMEMBERS s":                    false,
+		"SUNIONSTORE a b c":             false,
+		"EVAL return 0":                 false,
+		"ZREM z job;EVAL return 0;EXEC": false,
+	} {
+		var c session
+		for line := range strings.SplitSeq(commands, ";") {
+			args := bytes.Fields([]byte(line))
+			spec := command.Lookup(args[0])
+			c.transaction.queue = append(c.transaction.queue, queuedCommand{entry: &entry{name: spec.Name, spec: spec}, args: args})
 		}
-		for i := range writers {
-			writers[i].sendAll("SETEX k 100 v")
-			transactions[i].sendAll("MULTI", "DEL none", "EXEC")
+		last := len(c.transaction.queue) - 1
+		call := c.transaction.queue[last]
+		c.transaction.queue = c.transaction.queue[:last]
+		if got := c.kindOf(call.entry, call.args)&quota.Plain != 0; got != want {
+			t.Errorf("%s is plain: %v", commands, got)
 		}
-		for i := range writers {
-			writers[i].wantReplies(`"OK"`)
-			transactions[i].wantReplies(`"OK"`, `"QUEUED"`, "[(integer) 0]")
-		}
-	})
+	}
 }
 
 // A transaction runs wholly or not at all, wherever the budget ends.
