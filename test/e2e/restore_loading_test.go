@@ -108,11 +108,13 @@ func TestWhichRestoresMakeProgramsWait(t *testing.T) {
 	s.do(ctx, t, "SET a new")
 	expect(ctx, t, s.Node, 1, "not empty", "restore", s.dest)
 
-	s.do(ctx, t, "FLUSHALL")
-	some, gate := stalledRestore(ctx, t, s.Node, "QUORD.STORE", s.dest, "--db", "0")
-	s.do(ctx, t, "SET b new")
-	gate.Open()
-	must(t, some.Wait())
+	for _, flag := range []string{"--db=0", "--missing-only", "--into-db=3", "--into-prefix=old:"} {
+		s.do(ctx, t, "FLUSHALL")
+		some, gate := stalledRestore(ctx, t, s.Node, "QUORD.STORE", s.dest, flag)
+		s.do(ctx, t, "SET b new")
+		gate.Open()
+		must(t, some.Wait())
+	}
 
 	// A program writes after the restore has found the cluster empty, and before it has told the nodes.
 	s.do(ctx, t, "FLUSHALL")
