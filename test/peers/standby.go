@@ -51,6 +51,7 @@ func (standbyDriver) run(ctx context.Context, o options, server *resp, _ load) (
 	}
 	defer func() { err = errors.Join(err, interrupt(writer)) }()
 	follower := exec.CommandContext(ctx, writer.Path, "standby", "follow", dest, "--addr", standby.addrs[0])
+	follower.Stderr = os.Stderr
 	if err := follower.Start(); err != nil {
 		return m, err
 	}
