@@ -29,7 +29,7 @@ const (
 	maxDebt = 10 * time.Minute
 	// firstGuess is the time whose share a pipeline of a new kind pays in advance. Two of them can begin at once.
 	firstGuess = burst * 6 / 10
-	// lastGuess takes the place of firstGuess for an overdraft. Three pipelines of new kinds can overdraw at once.
+	// lastGuess takes the place of firstGuess for an overdraft. Three pipelines of new kinds can overdraw at once, unless they are Plain.
 	lastGuess = burst / 8
 	// Work counts overdraftPrice times in the overdraft, which has to hold overdraftNeed times the work. The rest is for cheaper pipelines.
 	overdraftPrice, overdraftNeed = 2, 3
