@@ -174,7 +174,7 @@ func (c *fakeCluster) changes(text string, appendReply func(*history.Reply, []by
 		pass(&cursor, c.feed[n])
 	}
 	if n < len(c.feed) {
-		r.Until = min(r.Until, c.feed[n].Time-1)
+		r.Until = min(r.Until, c.feed[n].Time)
 	}
 	r.Cursor = cursor.String()
 	return appendReply(&r, nil)

@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"slices"
@@ -24,6 +25,27 @@ const (
 	// maxWindow bounds the memory of the transactions among which the late ones are chosen. Each word counts wordOverhead bytes more.
 	maxWindow, wordOverhead = 256 << 20, 64
 )
+
+// lateFiles returns the files after the first one that a time needs too. The first one has passed the time, but a write that was under way
+// follows it. Such a write was not yet acknowledged, so a lost file only ends the search.
+func (a *Archive) lateFiles(ctx context.Context, files []file, at int64) ([]file, error) {
+	near := 1
+	for near < len(files) && files[near].until >= at && (files[near-1].until <= at+maxDelay || files[near-1].more) {
+		near++
+	}
+	read, needed, found := 0, 1, false
+	for l, err := range a.read(ctx, nil, files[:near], ifUnlocked) {
+		if err != nil {
+			return files[1:needed], unless(isLost(err), err)
+		}
+		read++
+		found = found || slices.ContainsFunc(l.transactions, func(t history.Transaction) bool { return t.Time <= at })
+		if found && !l.more {
+			needed, found = read, false
+		}
+	}
+	return files[1:needed], nil
+}
 
 // lateChanges collects the transactions from the first one after a time on.
 type lateChanges struct {

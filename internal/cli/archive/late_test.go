@@ -116,6 +116,23 @@ func TestChangesThatWereHeldBackBriefly(t *testing.T) {
 	}
 }
 
+// A write has the time at which it began, so a file that has passed this time may lack it. The moment of a listed time still has it.
+func TestAChangeInTheFileAfterItsTime(t *testing.T) {
+	var writes []history.Transaction
+	c := inCluster(t, func(c *fakeCluster) {
+		defer c.follow(FollowOptions{})()
+		for range 12 {
+			time.Sleep(1130 * time.Millisecond)
+			c.locked(func() { c.skew = -1500 * time.Millisecond })
+			time.AfterFunc(time.Microsecond, func() { c.locked(func() { c.skew = 0 }) })
+			writes = append(writes, c.write(0, "INCR n", "|", "INCR m"))
+		}
+	})
+	for i, w := range writes {
+		c.expect(at(w), fmt.Sprintf("0:m=%d 0:n=%[1]d", i+1))
+	}
+}
+
 // --since finds the changes that other tablets made during an outage, although their files have the time of its beginning.
 func TestASearchDuringAnOutage(t *testing.T) {
 	files := []file{{until: 1000}, {until: 2000}, {until: 2000}, {until: 2000}, {until: 900_000}}

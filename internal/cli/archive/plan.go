@@ -145,8 +145,9 @@ func (s *survey) planAt(ctx context.Context, at int64) (*Plan, error) {
 		if slices.ContainsFunc(whole(p.files[:len(p.files)-1]), func(f file) bool { return f.until >= at }) {
 			return nil, ambiguous(at, "the clocks were set back since the backup")
 		}
-		p.Time, p.limit = time.UnixMilli(at), at
-		return p, nil
+		late, err := s.lateFiles(ctx, s.chains[e.chain].files[e.file:], at)
+		p.Time, p.limit, p.files = time.UnixMilli(at), at, slices.Concat(p.files, late)
+		return p, err
 	}
 	if n := len(s.bases); n > 0 && at < s.bases[n-1].time {
 		why = "it lies before the earliest backup"
