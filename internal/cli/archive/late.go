@@ -2,10 +2,12 @@ package archive
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
 
+	"github.com/quorddb/quord/internal/cli/backup"
 	"github.com/quorddb/quord/internal/cli/selection"
 	"github.com/quorddb/quord/internal/redis/history"
 )
@@ -27,7 +29,7 @@ const (
 )
 
 // lateFiles returns the files after the first one that a time needs too. The first one has passed the time, but a write that was under way
-// follows it. Such a write was not yet acknowledged, so a lost file only ends the search.
+// follows it. Such a write was not yet acknowledged, so a file that is lost or has another key only ends the search.
 func (a *Archive) lateFiles(ctx context.Context, files []file, at int64) ([]file, error) {
 	near := 1
 	for near < len(files) && files[near].until >= at && (files[near-1].until <= at+maxDelay || files[near-1].more) {
@@ -36,7 +38,7 @@ func (a *Archive) lateFiles(ctx context.Context, files []file, at int64) ([]file
 	read, needed, found := 0, 1, false
 	for l, err := range a.read(ctx, nil, files[:near], ifUnlocked) {
 		if err != nil {
-			return files[1:needed], unless(isLost(err), err)
+			return files[1:needed], unless(isLost(err) || errors.Is(err, backup.ErrOtherKey), err)
 		}
 		read++
 		found = found || slices.ContainsFunc(l.transactions, func(t history.Transaction) bool { return t.Time <= at })

@@ -9,8 +9,11 @@ import (
 	"testing"
 	"time"
 
+	"filippo.io/age"
 	"github.com/quorddb/quord/internal/cli/pattern"
 	"github.com/quorddb/quord/internal/cli/scratch"
+
+	"github.com/quorddb/quord/internal/cli/backup"
 	"github.com/quorddb/quord/internal/cli/selection"
 	"github.com/quorddb/quord/internal/redis/history"
 	"github.com/quorddb/quord/internal/redis/parts"
@@ -130,6 +133,36 @@ func TestAChangeInTheFileAfterItsTime(t *testing.T) {
 	})
 	for i, w := range writes {
 		c.expect(at(w), fmt.Sprintf("0:m=%d 0:n=%[1]d", i+1))
+	}
+}
+
+// The search for such writes needs no key that the moment itself does not need.
+func TestTheMomentBeforeAnotherKey(t *testing.T) {
+	var last history.Transaction
+	var keys backup.Identities
+	c := inCluster(t, func(c *fakeCluster) {
+		for range 2 {
+			key, err := age.GenerateX25519Identity()
+			must(t, err)
+			stop := c.follow(FollowOptions{To: backup.Recipients{key.Recipient()}})
+			if keys = append(keys, key); len(keys) == 1 {
+				time.Sleep(time.Second)
+				c.write(0, "INCR n")
+			}
+			last = c.write(0, "INCR m")
+			stop()
+		}
+	})
+	a := c.archive()
+	a.keys = keys[:1]
+	files, end := c.files(), int64(0)
+	for i := 0; i < len(files) && files[i].until < last.Time; i++ {
+		if _, err := a.load(t.Context(), files[i], allEntries); err == nil {
+			end = files[i].until
+		}
+	}
+	if got, err := restore(t.Context(), a, Moment{Time: time.UnixMilli(end - 1)}, selection.Keys{}); err != nil || got != "0:m=1 0:n=1" {
+		t.Errorf("the moment has %q, %v", got, err)
 	}
 }
 

@@ -103,12 +103,15 @@ func seal(items []byte, to Recipients) ([]byte, error) {
 	return file.Bytes(), err
 }
 
+// ErrOtherKey tells that none of the identities decrypts a file.
+var ErrOtherKey = errors.New("it is encrypted for another key than that of --identity")
+
 // unseal reverses seal. keys is empty if the file is not encrypted.
 func unseal(file []byte, keys Identities, decoder func() (*zstd.Decoder, error)) ([]byte, error) {
 	if len(keys) > 0 {
 		r, err := age.Decrypt(bytes.NewReader(file), keys...)
 		if other := new(age.NoIdentityMatchError); errors.As(err, &other) {
-			return nil, errors.New("it is encrypted for another key than that of --identity")
+			return nil, ErrOtherKey
 		}
 		if err == nil {
 			file, err = io.ReadAll(r)
