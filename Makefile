@@ -150,7 +150,7 @@ stages:
 packages:
 	@tools/debian-packages.sh redis-server=redis-server redis-cli=redis-tools gcc=gcc gcc=libc6-dev \
 		aria2c=aria2 mktorrent=mktorrent openssl=openssl \
-		/usr/sbin/haproxy=haproxy node=nodejs npm=npm sidekiq=ruby-sidekiq /usr/lib/python3/dist-packages/redis=python3-redis \
+		/usr/sbin/haproxy=haproxy sidekiq=ruby-sidekiq /usr/lib/python3/dist-packages/redis=python3-redis \
 		$(foreach p,celery rq limits django-redis channels-redis,/usr/lib/python3/dist-packages/$(subst -,_,$p)=python3-$p)
 
 # The commands that Debian's Redis lacks are compared with Valkey and with Redis 8, if micromamba can install them.
@@ -460,7 +460,7 @@ mutants: ## breaks the product on purpose, one place at a time, and requires tha
 .PHONY: bench
 bench: build valkey ## Quord beside Valkey, Redis and Kvrocks; writes bench-results/. ARGS='-groups valkey -duration 2s' runs a part
 	@tools/debian-packages.sh redis-server=redis-server redis-cli=redis-tools redis-benchmark=redis-tools \
-		strace=strace node=nodejs npm=npm /usr/lib/redis/modules/redisearch.so=redis-redisearch
+		strace=strace /usr/lib/redis/modules/redisearch.so=redis-redisearch
 	@tools/conda.sh kvrocks 2.14 kvrocks
 	QUORD_BINARY="$${QUORD_BINARY:-$(CURDIR)/bin/quord}" go -C test run ./peers $(ARGS)
 

@@ -4,7 +4,6 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
-tools/debian-packages.sh node=nodejs npm=npm
 pages=$PWD/internal/front/web/pages
 # Go ignores a folder whose name begins with _, and node_modules has Go files.
 work=bin/tools/_web
