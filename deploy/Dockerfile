@@ -1,7 +1,7 @@
 # The images of `make dist`, for those who build with Docker. In the root of the repository:
 #   docker build -f deploy/Dockerfile --build-arg VERSION=v1.2.3 -t quord .
 # With --target redis, it builds the one that behaves like the image of Redis.
-FROM --platform=$BUILDPLATFORM golang:1.26 AS build
+FROM --platform=$BUILDPLATFORM golang:1.27 AS build
 ARG TARGETARCH VERSION
 WORKDIR /source
 COPY go.mod go.sum ./

@@ -18,7 +18,7 @@ jobs:
     timeout-minutes: 90
     # The tests compare Quord with the Redis of Debian 12, and run the clients of that release.
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --init --shm-size 2g
     steps:
       - uses: actions/checkout@v5
@@ -29,7 +29,7 @@ jobs:
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/setup-node@v5
         with:
-          node-version: 20
+          node-version: 26
       - name: Install micromamba, for Valkey, Redis 8 and the libraries of search
         uses: mamba-org/setup-micromamba@v2
         with:

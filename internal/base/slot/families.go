@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/base/unicode15"
 )
 
 // Bounds of Families.
@@ -43,7 +44,7 @@ type branch struct {
 // CheckFamily returns an error if a prefix cannot be a family.
 func CheckFamily(prefix string) error {
 	if len(prefix) < MinFamily || len(prefix) > MaxFamily || !utf8.ValidString(prefix) || strings.Contains(prefix, "{") {
-		return fmt.Errorf("the family %.140q: want %d to %d bytes of UTF-8, without {", prefix, MinFamily, MaxFamily)
+		return unicode15.Errorf("the family %.140q: want %d to %d bytes of UTF-8, without {", prefix, MinFamily, MaxFamily)
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/base/unicode15"
 )
 
 // Keyspace names a set of keys: those with a prefix, in every database, or all keys of one database.
@@ -23,7 +24,7 @@ func (k Keyspace) String() string {
 	if k.Prefix == "" {
 		return "database " + strconv.Itoa(int(k.Database))
 	}
-	return "prefix " + strconv.Quote(k.Prefix)
+	return "prefix " + unicode15.Quote(k.Prefix)
 }
 
 // Slot returns the slot in which the keys are if they are kept together.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/base/unicode15"
 )
 
 // LedgerID is the random id of a ledger. It survives recoveries and restores.
@@ -23,7 +24,7 @@ func (id LedgerID) MarshalText() ([]byte, error) { return []byte(id.String()), n
 func (id *LedgerID) UnmarshalText(text []byte) error {
 	b, err := hex.DecodeString(string(text))
 	if err != nil || len(b) != len(id) {
-		return fmt.Errorf("the id %.40q of a ledger: want %d hexadecimal digits", text, 2*len(id))
+		return unicode15.Errorf("the id %.40q of a ledger: want %d hexadecimal digits", text, 2*len(id))
 	}
 	copy(id[:], b)
 	return nil
@@ -70,11 +71,11 @@ func CheckLedgers(ledgers []Ledger, kept []Keyspace) error {
 		}
 		for _, k := range kept {
 			if len(k.Prefix) > len(l.Prefix) && strings.HasPrefix(k.Prefix, l.Prefix) {
-				return fmt.Errorf("%s would be kept together within the ledger %q", k, l.Prefix)
+				return unicode15.Errorf("%s would be kept together within the ledger %q", k, l.Prefix)
 			}
 		}
 		if slices.ContainsFunc(ledgers[:i], func(o Ledger) bool { return o.Prefix == l.Prefix || o.ID == l.ID }) {
-			return fmt.Errorf("another ledger has the prefix %q or the id %s", l.Prefix, l.ID)
+			return unicode15.Errorf("another ledger has the prefix %q or the id %s", l.Prefix, l.ID)
 		}
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/quorddb/quord/internal/base/codec"
+	"github.com/quorddb/quord/internal/base/unicode15"
 )
 
 // Writable is an always-writable keyspace: a node that finds no leader takes writes to its keys as hints (package hint). In each of its
@@ -139,7 +140,7 @@ func (l *Layout) CheckWritable() error {
 
 // LedgerConflict returns the error for an always-writable keyspace that overlaps the prefix of a ledger.
 func LedgerConflict(k Keyspace, ledger string) error {
-	return fmt.Errorf("the always-writable %s and the ledger %q would have keys in common, and a ledger takes no write without its leader", k, ledger)
+	return unicode15.Errorf("the always-writable %s and the ledger %q would have keys in common, and a ledger takes no write without its leader", k, ledger)
 }
 
 // CheckTogether returns an error if keeping these keyspaces together, instead of the present ones, could give a key of an always-writable

@@ -17,7 +17,10 @@ func (w *word) UnmarshalJSON(b []byte) error {
 		*w = word(b)
 		return nil
 	}
-	return json.Unmarshal(b, (*string)(w))
+	if json.Unmarshal(b, (*string)(w)) != nil {
+		return fmt.Errorf("%.40s is no string or number", b)
+	}
+	return nil
 }
 
 // whole is an integer in JSON. Programs also write one as 5.0, 1.8e12 or "5".

@@ -86,11 +86,17 @@ func (l *lineReader) read() ([]byte, error) {
 	switch err := l.objects.Decode(&object); {
 	case l.left.N == 0:
 		return nil, fmt.Errorf("longer than %d bytes", maxLine)
-	case errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.EOF) && l.array:
+	case errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.EOF) && l.array, isEarlyEnd(err):
 		return nil, errors.New("the file is cut off")
 	default:
 		return object, err
 	}
+}
+
+// isEarlyEnd reports whether the input ended between the elements of an array. Package json has only a text for that.
+func isEarlyEnd(err error) bool {
+	syntax, ok := errors.AsType[*json.SyntaxError](err)
+	return ok && syntax.Error() == "unexpected end of JSON input"
 }
 
 // next returns the item of the next line that is not blank. It returns io.EOF after the last one.

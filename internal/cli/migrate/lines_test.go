@@ -29,3 +29,20 @@ func TestLinesAsEditorsSaveThem(t *testing.T) {
 		}
 	}
 }
+
+func TestBadLinesNameTheirCause(t *testing.T) {
+	const a = `{"key":"a","value":"1"}`
+	for file, want := range map[string]string{
+		"[\n": "cut off", "[" + a: "cut off", "[" + a + ",\n": "cut off", "[" + a + "," + a[:9]: "cut off",
+		`{"key":true,"value":"1"}`: "true is no string or number",
+	} {
+		lines := lineReader{r: bufio.NewReader(strings.NewReader(file))}
+		_, err := lines.next()
+		for err == nil {
+			_, err = lines.next()
+		}
+		if !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v, want %q", file, err, want)
+		}
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/base/unicode15"
 	"github.com/quorddb/quord/internal/redis/eviction"
 )
 
@@ -35,7 +36,7 @@ func (l Limit) validate() error {
 		return fmt.Errorf("maxmemory %d: want a number of bytes", l.MaxMemory)
 	}
 	if names := eviction.PolicyNames(); l.Eviction != "" && !slices.Contains(names, l.Eviction) {
-		return fmt.Errorf("maxmemory-policy %.40q: want one of %s", l.Eviction, strings.Join(names, ", "))
+		return unicode15.Errorf("maxmemory-policy %.40q: want one of %s", l.Eviction, strings.Join(names, ", "))
 	}
 	return nil
 }
@@ -71,7 +72,7 @@ func (p Policies) CheckLedgers(l *slot.Layout) error {
 	for i := 0; l != nil && i < len(p); i++ {
 		for _, ledger := range l.NextLedgers() {
 			if p[i].Limited() && strings.HasPrefix(p[i].Keyspace.Prefix, ledger.Prefix) {
-				return fmt.Errorf("the limit of %s would lie within the ledger %q, whose keys are neither counted nor evicted", p[i].Keyspace, ledger.Prefix)
+				return unicode15.Errorf("the limit of %s would lie within the ledger %q, whose keys are neither counted nor evicted", p[i].Keyspace, ledger.Prefix)
 			}
 		}
 	}

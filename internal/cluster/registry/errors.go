@@ -1,6 +1,10 @@
 package registry
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/quorddb/quord/internal/base/unicode15"
+)
 
 // Kind classifies a refusal, for programs. It is an error itself, so that errors.Is(err, ErrStale) works. The numbers
 // are part of the format.
@@ -74,5 +78,5 @@ func (e *Error) Error() string { return e.Text }
 func (e *Error) Unwrap() error { return e.Kind }
 
 func refuse(k Kind, format string, args ...any) *Error {
-	return &Error{Kind: k, Text: fmt.Sprintf(format, args...)}
+	return &Error{Kind: k, Text: unicode15.Sprintf(format, args...)}
 }

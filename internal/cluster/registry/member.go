@@ -7,10 +7,10 @@ import (
 	"math"
 	"slices"
 	"strings"
-	"unicode"
 	"unicode/utf8"
 
 	"github.com/quorddb/quord/internal/base/ident"
+	"github.com/quorddb/quord/internal/base/unicode15"
 	"github.com/quorddb/quord/internal/cluster/placement"
 	"github.com/quorddb/quord/internal/cluster/ring"
 )
@@ -58,7 +58,7 @@ func (s State) MarshalText() ([]byte, error) {
 func (s *State) UnmarshalText(b []byte) error {
 	i := slices.Index(stateNames[:], string(b))
 	if i < int(Joining) {
-		return fmt.Errorf("state %q: want one of %s", b, strings.Join(stateNames[Joining:], ", "))
+		return unicode15.Errorf("state %q: want one of %s", b, strings.Join(stateNames[Joining:], ", "))
 	}
 	*s = State(i)
 	return nil
@@ -86,7 +86,7 @@ func (a Addresses) validate() error {
 		}
 		host, port, ok := cutPort(f.value)
 		if !ok || host == "" || port == "" || len(f.value) > MaxAddress || !printable(f.value) {
-			return fmt.Errorf("%s address %.300q: want host:port of at most %d bytes", f.name, f.value, MaxAddress)
+			return unicode15.Errorf("%s address %.300q: want host:port of at most %d bytes", f.name, f.value, MaxAddress)
 		}
 	}
 	return nil
@@ -131,7 +131,7 @@ func (j *Joiner) validate() error {
 		return err
 	}
 	if len(j.Zone) > MaxZone || !printable(j.Zone) {
-		return fmt.Errorf("zone %.100q: want at most %d bytes of printable text", j.Zone, MaxZone)
+		return unicode15.Errorf("zone %.100q: want at most %d bytes of printable text", j.Zone, MaxZone)
 	}
 	if !(j.Weight > 0) || math.IsInf(j.Weight, 0) {
 		return fmt.Errorf("weight %v: want a number above 0", j.Weight)
@@ -192,5 +192,5 @@ func (m *Member) equal(o *Member) bool {
 // printable reports whether s can be shown on a terminal and written as JSON without a change. JSON replaces invalid
 // text by the replacement character, so printable rejects that character as well.
 func printable(s string) bool {
-	return !strings.ContainsFunc(s, func(r rune) bool { return r == utf8.RuneError || !unicode.IsPrint(r) })
+	return !strings.ContainsFunc(s, func(r rune) bool { return r == utf8.RuneError || !unicode15.IsPrint(r) })
 }

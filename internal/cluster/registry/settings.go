@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/slot"
+	"github.com/quorddb/quord/internal/base/unicode15"
 	"github.com/quorddb/quord/internal/cluster/placement"
 )
 
@@ -80,7 +81,7 @@ func (s Settings) Validate() error {
 	case s.LeaderZones != "" && !s.Has(format.LeaderZones):
 		return fmt.Errorf("format %d: leader-zones needs format %d", s.Format, format.LeaderZones.Since)
 	case len(s.LeaderZones) > maxLeaderZones || !printable(s.LeaderZones):
-		return fmt.Errorf("leader-zones %.100q: want at most %d bytes of printable text", s.LeaderZones, maxLeaderZones)
+		return unicode15.Errorf("leader-zones %.100q: want at most %d bytes of printable text", s.LeaderZones, maxLeaderZones)
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/quorddb/quord/internal/base/textfile"
+	"github.com/quorddb/quord/internal/base/unicode15"
 )
 
 // MaxFile is the longest file of users in bytes. It leaves room for comments.
@@ -88,7 +89,7 @@ func (t *Table) parseLine(line string, earlier []Named, hash Hasher) (Named, err
 	}
 	switch {
 	case slices.ContainsFunc(earlier, func(n Named) bool { return n.Name == name }):
-		return Named{}, fmt.Errorf("the user %q has an earlier line", name)
+		return Named{}, unicode15.Errorf("the user %q has an earlier line", name)
 	case len(earlier) == MaxUsers:
 		return Named{}, fmt.Errorf("more than %d users", MaxUsers)
 	}
@@ -98,7 +99,7 @@ func (t *Table) parseLine(line string, earlier []Named, hash Hasher) (Named, err
 	case !errors.As(err, &invalid):
 		return Named{Name: name, User: u}, err
 	case strings.ContainsAny(invalid.Rule[:1], "+-~%&(><#!"):
-		return Named{}, fmt.Errorf("the rule %q: %w", invalid.Rule, invalid.Cause)
+		return Named{}, unicode15.Errorf("the rule %q: %w", invalid.Rule, invalid.Cause)
 	}
 	// The word may be a password without its >, and tools log this error.
 	return Named{}, fmt.Errorf("word %d is no rule", 3+slices.IndexFunc(words[2:], func(w string) bool { return redacted(w) == invalid.Rule }))

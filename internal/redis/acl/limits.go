@@ -6,6 +6,8 @@ import (
 	"math"
 	"strconv"
 	"strings"
+
+	"github.com/quorddb/quord/internal/base/unicode15"
 )
 
 // Limits bound what a user takes of each node. A zero field sets no bound.
@@ -29,7 +31,7 @@ func ParseWork(text string) (int, error) {
 	number, isShare := strings.CutSuffix(text, "%")
 	share, err := strconv.ParseFloat(number, 64)
 	if err != nil || share != 0 && !(isShare && share*percent >= minWork && share*percent <= maxWork) {
-		return 0, fmt.Errorf("the work %.40q: want a share of one core from %s to %s, or 0 for no limit", text, WorkText(minWork), WorkText(maxWork))
+		return 0, unicode15.Errorf("the work %.40q: want a share of one core from %s to %s, or 0 for no limit", text, WorkText(minWork), WorkText(maxWork))
 	}
 	return int(math.Round(share * percent)), nil
 }
@@ -49,7 +51,7 @@ func (l Limits) With(words []string) (_ Limits, err error) {
 		case "maxclients":
 			l.Clients, err = strconv.Atoi(words[1])
 			if err != nil || !l.valid() {
-				err = fmt.Errorf("the connections %.40q: want 1 to %d, or 0 for no limit", words[1], MaxClients)
+				err = unicode15.Errorf("the connections %.40q: want 1 to %d, or 0 for no limit", words[1], MaxClients)
 			}
 		case "maxwork":
 			l.Work, err = ParseWork(words[1])

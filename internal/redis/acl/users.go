@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/quorddb/quord/internal/base/unicode15"
 )
 
 // Bounds of the users. The sizes are in bytes.
@@ -123,9 +125,9 @@ func (u Users) Check() error {
 		case len(s.Text) > MaxUser:
 			return errTooLong
 		case !s.Limits.valid():
-			return fmt.Errorf("the user %q has invalid limits", s.Name)
+			return unicode15.Errorf("the user %q has invalid limits", s.Name)
 		case i > 0 && bytes.Compare(u.List[i-1].Name, s.Name) >= 0, len(s.Text) == 0, s.Created == 0, s.Revision < s.Created, u.Revision < s.Revision:
-			return fmt.Errorf("the user %q is out of order, or has no rules or a wrong revision", s.Name)
+			return unicode15.Errorf("the user %q is out of order, or has no rules or a wrong revision", s.Name)
 		}
 		size += len(s.Name) + len(s.Text)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/quorddb/quord/internal/base/unicode15"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/ledger"
 	"github.com/quorddb/quord/internal/redis/resp"
@@ -80,7 +81,7 @@ func evalWriter(v eval.View, l *ledger.Ledger, args [][]byte, out []byte) []byte
 	kind := ledger.Allow
 	switch {
 	case string(args[1]) != l.Prefix:
-		return resp.AppendError(out, fmt.Sprintf("ERR a writer is allowed for a whole ledger: want its prefix %q", l.Prefix))
+		return resp.AppendError(out, unicode15.Sprintf("ERR a writer is allowed for a whole ledger: want its prefix %q", l.Prefix))
 	case len(args[3]) != len(ledger.Writer{}):
 		return resp.AppendError(out, "ERR want a writer of 32 bytes")
 	case eval.EqualFold(args[2], "revoke"):

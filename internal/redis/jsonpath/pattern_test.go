@@ -5,22 +5,17 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"unicode"
 
 	"github.com/quorddb/quord/internal/redis/jsondoc"
 	"github.com/quorddb/quord/internal/redis/jsontext"
 )
 
-// A filter decides what a write changes, and the states of a pattern decide whether it exceeds its work. So Go's tables of Unicode and
-// its syntax of regular expressions are part of the format.
+// A filter decides what a write changes, and the states of a pattern decide whether it exceeds its work. So Go's syntax of regular
+// expressions is part of the format.
 //
-// If this test fails with a new release of Go, replicas built with it would diverge from the others. Do not just update the test: stay
-// with the older Go, or keep the old behaviour for the released formats (with a copy of the old tables and parser) and make the new one
-// a rule of the next format.
+// If this test fails with a new release of Go, replicas built with it would diverge from the others. Do not just update the test:
+// keep the old behaviour, as inUnicode15 does.
 func TestRegularExpressionsArePartOfTheFormat(t *testing.T) {
-	if unicode.Version != "15.0.0" {
-		t.Errorf("Go has Unicode %s", unicode.Version)
-	}
 	const invalid = 0
 	for source, want := range map[string]int{
 		``: 1, `abc`: 3, `^a$`: 4, `a|b`: 1, `ab|cd`: 5, `abc|abd`: 4, `a*?`: 2, `a{3}`: 6, `a{2,5}`: 10, `a{,2}`: 5, `(a?){1000}b`: 4002,
@@ -29,7 +24,7 @@ func TestRegularExpressionsArePartOfTheFormat(t *testing.T) {
 
 		`(`: invalid, `[b-a]`: invalid, `a{1001}`: invalid, `(a{100}){100}`: invalid, `a++`: invalid, `(a)\1`: invalid,
 		`(?=a)`: invalid, `(?<=a)b`: invalid, `(?>a)`: invalid, `(?x)a`: invalid, `\C`: invalid, `\Z`: invalid, `\u0061`: invalid,
-		`\p{Garay}`: invalid, `\p{Script=Greek}`: invalid, `\p{Emoji}`: invalid,
+		`\p{Garay}`: invalid, `\p{Old_Italic}`: invalid, `\p{Script=Greek}`: invalid, `\p{Emoji}`: invalid,
 	} {
 		d := jsondoc.Open(nil, nil, &jsontext.Meter{Left: jsontext.MaxWork})
 		w := walker{doc: &d}

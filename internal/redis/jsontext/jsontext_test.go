@@ -138,6 +138,13 @@ func TestRound(t *testing.T) {
 	}
 }
 
+// Go 1.26 rounds this tie up, and Go 1.27 to an even digit. Replicas of both must store the same text.
+func TestATieInSinglePrecision(t *testing.T) {
+	if got, err := jsontext.Float32.Round([]byte("[0.000244140625,-0.000244140625]"), newMeter()); string(got) != "[0.00024414063,-0.00024414063]" {
+		t.Errorf("got %s, %v", got, err)
+	}
+}
+
 // FuzzParse compares the parser and the readers of its result with encoding/json.
 func FuzzParse(f *testing.F) {
 	f.Add([]byte(`{"a": [1.50, -0, "\u00e9\n\\"], "a": {"": null}, "b": [[], true]}`))

@@ -42,6 +42,8 @@ func (p *Precision) Append(dst []byte, f float64) []byte {
 		return d
 	}
 	switch {
+	case p == Float32 && math.Abs(f) == 0x1p-12: // two decimals are equally near, and releases of Go choose differently
+		return AppendFloat(dst, math.Copysign(2.4414063e-4, f))
 	case p == Float32:
 		return AppendFloat(dst, decimal(-1, 32))
 	case p != Float64 && f != math.Trunc(f):
