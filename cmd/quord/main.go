@@ -7,10 +7,12 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"syscall"
+	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -152,7 +154,7 @@ func (a *app) root() *cobra.Command {
 	root.SetVersionTemplate(thisBuild().String())
 	root.SuggestionsMinimumDistance = 2
 	root.CompletionOptions.DisableDefaultCmd = true
-	root.SetUsageTemplate(strings.Replace(root.UsageTemplate(), secondUsage, "", 1))
+	root.SetUsageTemplate(strings.NewReplacer(secondUsage, "", ".FlagUsages", " | flagList").Replace(root.UsageTemplate()))
 	root.SetIn(a.in)
 	root.SetOut(a.out)
 	root.SetErr(a.err)
@@ -177,6 +179,20 @@ func (a *app) root() *cobra.Command {
 	return root
 }
 
+func init() { cobra.AddTemplateFunc("flagList", flagList) }
+
+// flagList returns the library's list of flags in two columns, without the "[=true|false]" that it prints after each switch.
+func flagList(flags *pflag.FlagSet) string {
+	var list strings.Builder
+	columns := tabwriter.NewWriter(&list, 0, 0, 3, ' ', 0)
+	fmt.Fprint(columns, flagColumn.ReplaceAllString(flags.FlagUsages(), "$1\t"))
+	_ = columns.Flush() // cannot fail: it writes into memory
+	return list.String()
+}
+
+// flagColumn matches a line of that list up to the flag's description. A line that continues a description has no flag.
+var flagColumn = regexp.MustCompile(`(?m)^( {2,6}-.*?|)(?:\[=true\|false])? {3,}`)
+
 // secondUsage is a line in the library's usage text that repeats the usage of a command with subcommands.
 const secondUsage = "{{if .HasAvailableSubCommands}}\n  {{.CommandPath}} [command]{{end}}"
 
@@ -199,12 +215,18 @@ func flagError(cmd *cobra.Command, err error) error {
 		return usagef("unknown flag: %s: allowed are %s%s", typedFlag(unknown), strings.Join(allowed, " "), hint)
 	case errors.As(err, &missing):
 		return usagef("--%s: want %s after it", missing.GetFlag().Name, wanted(missing.GetFlag()))
-	case errors.Is(err, strconv.ErrRange) && errors.As(err, &invalid):
+	case errors.As(err, &invalid) && isTooLarge(invalid):
 		return usagef("--%s %q: want %s closer to 0", invalid.GetFlag().Name, invalid.GetValue(), wanted(invalid.GetFlag()))
 	case errors.As(err, &invalid):
 		return usagef("--%s %q: want %s", invalid.GetFlag().Name, invalid.GetValue(), wanted(invalid.GetFlag()))
 	}
 	return usageError{err}
+}
+
+// isTooLarge reports whether a flag wants a whole number, and has got one beyond its range. The library's error does not tell.
+func isTooLarge(invalid *pflag.InvalidValueError) bool {
+	_, err := strconv.ParseInt(invalid.GetValue(), 0, 64)
+	return errors.Is(err, strconv.ErrRange) && strings.Contains(invalid.GetFlag().Value.Type(), "int")
 }
 
 // wanted describes the values of a flag.

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"filippo.io/age"
-	"github.com/quorddb/quord/internal/cli/pattern"
-	"github.com/quorddb/quord/internal/cli/scratch"
 
 	"github.com/quorddb/quord/internal/cli/backup"
+	"github.com/quorddb/quord/internal/cli/pattern"
+	"github.com/quorddb/quord/internal/cli/scratch"
 	"github.com/quorddb/quord/internal/cli/selection"
 	"github.com/quorddb/quord/internal/redis/history"
 	"github.com/quorddb/quord/internal/redis/parts"
