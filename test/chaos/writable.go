@@ -37,11 +37,8 @@ func (r *round) repeat(ctx context.Context, try func(context.Context) error) err
 func (r *round) writeAll(ctx context.Context) error {
 	var keys []string
 	if err := r.repeat(ctx, func(ctx context.Context) (err error) {
-		keys = keys[:0]
 		scan := r.all.Random().Scan(ctx, 0, "", 1000).Iterator()
-		for scan.Next(ctx) {
-			keys = append(keys, scan.Val())
-		}
+		keys = slices.Collect(scan.Vals(ctx))
 		return scan.Err()
 	}); err != nil {
 		return fmt.Errorf("list all keys in the end: %w", err)

@@ -67,7 +67,7 @@ func TestBackupToS3(t *testing.T) {
 	from, to := newCluster(t, cluster.Config{Nodes: 3, Tablets: 4}).Nodes[0], newCluster(t, cluster.Config{Nodes: 1}).Nodes[0]
 	ctx := within(t, 5*time.Minute, "the backups to S3")
 	startS3(ctx, t)
-	key, err := age.GenerateX25519Identity()
+	key, err := age.GenerateHybridIdentity()
 	must(t, err)
 	identity := filepath.Join(t.TempDir(), "key.txt")
 	must(t, os.WriteFile(identity, []byte(key.String()+"\n"), 0o600))
@@ -96,7 +96,7 @@ func TestBackupToS3(t *testing.T) {
 func TestBackupToS3ByBGSAVE(t *testing.T) {
 	ctx := within(t, 5*time.Minute, "the backups to S3")
 	startS3(ctx, t) // first, because the nodes take its variables
-	key, err := age.GenerateX25519Identity()
+	key, err := age.GenerateHybridIdentity()
 	must(t, err)
 	identity := filepath.Join(t.TempDir(), "key.txt")
 	must(t, os.WriteFile(identity, []byte(key.String()+"\n"), 0o600))
@@ -138,7 +138,7 @@ func TestBackupToS3WithAnArchive(t *testing.T) {
 	from, to := newCluster(t, cluster.Config{Nodes: 1, Tablets: 2}).Nodes[0], newCluster(t, cluster.Config{Nodes: 1}).Nodes[0]
 	ctx, dir := within(t, 5*time.Minute, "the archive in S3"), t.TempDir()
 	startS3(ctx, t)
-	key, err := age.GenerateX25519Identity()
+	key, err := age.GenerateHybridIdentity()
 	must(t, err)
 	identity, bob := filepath.Join(dir, "key.txt"), filepath.Join(dir, "bob")
 	must(t, os.WriteFile(identity, []byte(key.String()+"\n"), 0o600))

@@ -101,7 +101,7 @@ func testPipe(t *testing.T, c *cluster.Cluster) {
 	for _, n := range c.Nodes {
 		found := 0
 		scan := client(t, n).Scan(ctx, 0, "pipe:*", 1000).Iterator()
-		for scan.Next(ctx) {
+		for range scan.Vals(ctx) {
 			found++
 		}
 		must(t, scan.Err())
@@ -164,14 +164,9 @@ func testGoRedis(t *testing.T, c *cluster.Cluster, protocol int) {
 	if info := conn.Info(ctx).Val(); !strings.Contains(info, "redis_mode:standalone\r\n") {
 		t.Errorf("INFO lacks expected fields:\n%s", info)
 	}
-	var keys []string
 	scan := conn.Scan(ctx, 0, k("other:*"), 1000).Iterator() // it passes pipedKeys other keys
-	for scan.Next(ctx) {
-		keys = append(keys, scan.Val())
-	}
+	keys := slices.Compact(slices.Sorted(scan.Vals(ctx)))
 	must(t, scan.Err())
-	slices.Sort(keys)
-	keys = slices.Compact(keys)
 	if len(keys) != 7 {
 		t.Errorf("SCAN returned %v, want 7 keys", keys)
 	}

@@ -169,7 +169,7 @@ func testEachMaster(ctx context.Context, t *testing.T, c *cluster.Cluster) {
 	var found atomic.Int64
 	must(t, conn.ForEachMaster(ctx, func(ctx context.Context, node *redis.Client) error {
 		scan := node.Scan(ctx, 0, "counted*", 100).Iterator()
-		for scan.Next(ctx) {
+		for range scan.Vals(ctx) {
 			found.Add(1)
 		}
 		return scan.Err()

@@ -74,10 +74,8 @@ func TestAQueueMovesUnderLoad(t *testing.T) {
 				slices.Sort(found)
 			} else {
 				it := db.Scan(ctx, 0, prefix+"old*", 100).Iterator()
-				for it.Next(ctx) {
-					found = append(found, it.Val())
-				}
-				found, err = slices.Compact(slices.Sorted(slices.Values(found))), it.Err()
+				found = slices.Compact(slices.Sorted(it.Vals(ctx)))
+				err = it.Err()
 			}
 			if err == nil && !slices.Equal(found, old) {
 				err = fmt.Errorf("SCAN or KEYS has found %d keys, want each of %d", len(found), len(old))

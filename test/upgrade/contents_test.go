@@ -21,11 +21,11 @@ func contents(t *testing.T, n *cluster.Node, pattern string) (lines []string) {
 	for database := range 16 {
 		c := connect(t, n, database)
 		keys := c.Scan(ctx, 0, pattern, 1000).Iterator()
-		for keys.Next(ctx) {
-			if strings.HasPrefix(keys.Val(), crowdPrefix) {
+		for key := range keys.Vals(ctx) {
+			if strings.HasPrefix(key, crowdPrefix) {
 				continue
 			}
-			r := reader{t, ctx, c, keys.Val()}
+			r := reader{t, ctx, c, key}
 			kind := got(r, c.Type(ctx, r.key))
 			parts := r.parts(kind)
 			lines = append(lines, fmt.Sprintf("db %d %+q: %s, expires %d, %d parts, %.8x", database, r.key, kind,

@@ -18,7 +18,7 @@ var causes = map[string]history.Cause{"(expired)": history.Expired, "(evicted)":
 // A follower goes on through the raise of the format, and then keeps the causes. They are encrypted, and no entry has them, so an
 // earlier version reads the files.
 func TestAnArchiveKeepsTheCauses(t *testing.T) {
-	key, err := age.GenerateX25519Identity()
+	key, err := age.GenerateHybridIdentity()
 	must(t, err)
 	c := inCluster(t, func(c *fakeCluster) {
 		c.format = 6

@@ -142,7 +142,7 @@ func TestTheMomentBeforeAnotherKey(t *testing.T) {
 	var keys backup.Identities
 	c := inCluster(t, func(c *fakeCluster) {
 		for range 2 {
-			key, err := age.GenerateX25519Identity()
+			key, err := age.GenerateHybridIdentity()
 			must(t, err)
 			stop := c.follow(FollowOptions{To: backup.Recipients{key.Recipient()}})
 			if keys = append(keys, key); len(keys) == 1 {

@@ -232,7 +232,7 @@ func TestAStandbyThatWaitsListsLittle(t *testing.T) {
 // A search reads the indexes and a few files, and finds the same without them. The indexes are encrypted, and --keep deletes them.
 func TestASearchUsesIndexes(t *testing.T) {
 	a := newAged(t)
-	key, err := age.GenerateX25519Identity()
+	key, err := age.GenerateHybridIdentity()
 	must(t, err)
 	a.pass(500)
 	a.pass(1, "SET user:7 v", "SET user:7 w")

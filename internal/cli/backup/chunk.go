@@ -40,6 +40,7 @@ type (
 // ParseRecipients parses public keys of age. Its errors do not contain them, because one may be a private key by mistake.
 func ParseRecipients(keys []string) (all Recipients, err error) {
 	for _, key := range keys {
+		//lint:ignore SA1019 most users have keys of X25519
 		some, err := age.ParseRecipients(strings.NewReader(key))
 		if err != nil {
 			return nil, errors.New("want a public key of age, which begins with age1; `age-keygen` makes one")

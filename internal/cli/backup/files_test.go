@@ -205,6 +205,7 @@ func TestEncryption(t *testing.T) {
 	var keys Identities
 	var public []string
 	for range 3 {
+		//lint:ignore SA1019 most users have keys of X25519
 		key, err := age.GenerateX25519Identity()
 		must(t, err)
 		keys, public = append(keys, key), append(public, key.Recipient().String())
