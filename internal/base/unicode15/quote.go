@@ -22,7 +22,8 @@ func Quote(s string) string {
 	return string(append(quoted, '"'))
 }
 
-// Sprintf is like fmt.Sprintf, but %q prints a string with Quote. Such a verb may have a precision, and no flag or width.
+// Sprintf is like fmt.Sprintf, but bytes count as a string, and %q prints a string with Quote.
+// That verb may have a precision, and no flag or width.
 func Sprintf(format string, args ...any) string {
 	wrapStrings(args)
 	return fmt.Sprintf(format, args...)
@@ -36,7 +37,10 @@ func Errorf(format string, args ...any) error {
 
 func wrapStrings(args []any) {
 	for i, arg := range args {
-		if s, ok := arg.(string); ok {
+		switch s := arg.(type) {
+		case string:
+			args[i] = text(s)
+		case []byte:
 			args[i] = text(s)
 		}
 	}

@@ -36,7 +36,7 @@ func TestTheClassesNeverChange(t *testing.T) {
 
 func TestOnlyQuotesDifferFromPackageFmt(t *testing.T) {
 	const s = "é\U0001FAE9\xff\n\"x"
-	err := Errorf("%q %.2q %s %3v %d: %w", s, s, s, "a", 7, io.EOF)
+	err := Errorf("%q %.2q %s %3v %d: %w", s, []byte(s), s, "a", 7, io.EOF)
 	if want := `"é\U0001fae9\xff\n\"x" "é\U0001fae9" ` + s + "   a 7: EOF"; err.Error() != want || !errors.Is(err, io.EOF) {
 		t.Errorf("got %s, want %s", err, want)
 	}

@@ -62,17 +62,15 @@ func (w *walker) compile(source string) (p pattern) {
 	if err != nil {
 		return p
 	}
-	count := states(tree) // the rewriting may split a word, which would add states
-	rewritten, ok := inUnicode15(source)
-	if ok && rewritten != source {
-		source = rewritten
-		tree, err = syntax.Parse(source, syntax.Perl)
+	matching, counting, ok := inUnicode15(source)
+	if counting != source {
+		tree, err = syntax.Parse(counting, syntax.Perl)
 	}
 	if !ok || err != nil {
 		return p
 	}
-	if p.states = count; w.afford(int64(p.states) * stateWork) {
-		p.regexp = w.program(source, tree, p.states)
+	if p.states = states(tree); w.afford(int64(p.states) * stateWork) {
+		p.regexp = w.program(matching, tree, p.states)
 	}
 	return p
 }

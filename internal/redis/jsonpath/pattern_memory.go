@@ -45,7 +45,8 @@ func (w *walker) program(source string, tree *syntax.Regexp, states int) *regexp
 	}
 	w.onePass += onePass
 	w.hold(onePass)
-	return regexp.MustCompile(source)
+	r, _ := regexp.Compile(source) // nil if a split word has made the tree too deep
+	return r
 }
 
 // bounds returns the number of characters, and of bounds of their ranges, in an expression.

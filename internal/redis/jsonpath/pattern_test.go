@@ -21,6 +21,7 @@ func TestRegularExpressionsArePartOfTheFormat(t *testing.T) {
 		``: 1, `abc`: 3, `^a$`: 4, `a|b`: 1, `ab|cd`: 5, `abc|abd`: 4, `a*?`: 2, `a{3}`: 6, `a{2,5}`: 10, `a{,2}`: 5, `(a?){1000}b`: 4002,
 		`(?i)straße`: 6, `(?P<n>a)`: 2, `(?<n>a)`: 2, `\Qa.\E`: 2, `\d\b\z`: 4, `[[:alpha:]]`: 1, `\x{10FFFF}`: 1,
 		`\pL`: 1, `\p{Letter}`: 1, `\p{Greek}`: 1, `\p{greek}`: 1, `\p{Assigned}`: 1, `\p{Kawi}`: 1,
+		`(?i)Μαΐου`: 5, `(?i)(?:ɤabc|Ɤabc){1000}`: 10_000,
 
 		`(`: invalid, `[b-a]`: invalid, `a{1001}`: invalid, `(a{100}){100}`: invalid, `a++`: invalid, `(a)\1`: invalid,
 		`(?=a)`: invalid, `(?<=a)b`: invalid, `(?>a)`: invalid, `(?x)a`: invalid, `\C`: invalid, `\Z`: invalid, `\u0061`: invalid,

@@ -30,23 +30,38 @@ var (
 
 // inUnicode15 rewrites a valid expression, so that it matches as with Unicode 15 whatever tables package regexp has. Named classes become
 // lists of ranges, and so do brackets and letters whose case is ignored. It fails if Unicode 15 lacks a class.
-func inUnicode15(source string) (rewritten string, ok bool) {
+//
+// Such a letter splits its word, which adds states. So the cost is counted on a second text, where it is a character without cases.
+func inUnicode15(source string) (matching, counting string, ok bool) {
 	if !mayReadTables.MatchString(source) {
-		return source, true
+		return source, source, true
 	}
 	r := rewriter{rest: source}
-	for r.rest != "" {
-		r.token()
+	matching = r.all()
+	if counting = matching; r.splitWord {
+		counting = (&rewriter{rest: source, counts: true}).all()
 	}
-	return r.out.String(), !r.unknownClass
+	return matching, counting, !r.unknownClass
 }
 
+// unassignedPlanes moves a letter to where Unicode has no characters.
+const unassignedPlanes = 0x40000
+
 type rewriter struct {
+	counts       bool // it writes the second text
+	splitWord    bool
 	rest         string
 	out          strings.Builder
 	ignoreCase   bool
 	outside      []bool // ignoreCase before each open group
 	unknownClass bool
+}
+
+func (r *rewriter) all() string {
+	for r.rest != "" {
+		r.token()
+	}
+	return r.out.String()
 }
 
 func (r *rewriter) token() {
@@ -62,7 +77,7 @@ func (r *rewriter) token() {
 		for _, c := range strings.TrimSuffix(token[2:], `\E`) {
 			if r.needsItsCases(c) {
 				r.out.WriteString(`\E`)
-				r.brackets("[", func() { r.span(c, c) })
+				r.letter(c)
 				r.out.WriteString(`\Q`)
 			} else {
 				r.out.WriteRune(c)
@@ -76,7 +91,7 @@ func (r *rewriter) token() {
 		r.out.WriteString(token)
 	default:
 		if c := character(token); r.needsItsCases(c) {
-			r.brackets("[", func() { r.span(c, c) })
+			r.letter(c)
 		} else {
 			r.out.WriteString(token)
 		}
@@ -105,6 +120,15 @@ func (r *rewriter) needsItsCases(c rune) bool {
 		}
 	}
 	return false
+}
+
+// letter writes a letter that needs its cases.
+func (r *rewriter) letter(c rune) {
+	if r.splitWord = true; r.counts {
+		r.out.WriteRune(c + unassignedPlanes)
+	} else {
+		r.brackets("[", func() { r.span(c, c) })
+	}
 }
 
 // brackets writes a class to which package regexp adds no cases. A repetition after the closing (?i) still applies to the class.

@@ -46,8 +46,6 @@ func TestPatternsMatchAsInFormat7(t *testing.T) {
 		[ [ [^ ] ] ] - - a-z ɐ-ɯ \x{10D00}-\x{10D6F} [:upper:] [:^alpha:] [: \w \W \d \b \n \\ \] \Q \E \x{D800}
 		\pL \PL \p{Lu} \P{Ll} \p{^Lu} \P{^So} \p{l_c} \p{Han} \p{greek} \p{Assigned} \p{Cs} \p{Zl} \p{Any} \P{Any} \p{ASCII} \p{Garay} \p{Old_Italic}`)
 	letters := []rune("aAkK\u212aéÉɤ\uA7CBƛ\uA7DC\u0390\u1FD3\u0295\u0345\U00010D50\U00010D70\U0001FAE9\U0002EBF0\u2028\ufffd1-]\\\n")
-	// A letter that has gained another case since Unicode 15 may cost one state more or less there.
-	aloneInBrackets := regexp.MustCompile(`\[(ɤ|Ɤ|ΐ|\\633|\\x\{1FD3})]`)
 	chance := rand.New(rand.NewPCG(3, 4))
 	sum, matches := sha256.New(), 0
 	for range 20_000 {
@@ -67,12 +65,9 @@ func TestPatternsMatchAsInFormat7(t *testing.T) {
 				results[i], matches = '1', matches+1
 			}
 		}
-		if aloneInBrackets.MatchString(source + closing) {
-			p.states, held = 0, 0
-		}
 		fmt.Fprintf(sum, "%s %d %d %s\n", source+closing, p.states, held, results)
 	}
-	if got := fmt.Sprintf("%x", sum.Sum(nil)[:8]); got != "b21517b5700b4505" {
+	if got := fmt.Sprintf("%x", sum.Sum(nil)[:8]); got != "d6af21271fa9ae6d" {
 		t.Errorf("the sum is %s, with %d matches", got, matches)
 	}
 }
@@ -87,7 +82,7 @@ func FuzzInUnicode15(f *testing.F) {
 		if err != nil {
 			return
 		}
-		rewritten, ok := inUnicode15(source)
+		rewritten, _, ok := inUnicode15(source)
 		text = strings.Map(func(r rune) rune { return r & 0x7f }, text)
 		if ok && regexp.MustCompile(rewritten).MatchString(text) != plain.MatchString(text) {
 			t.Errorf("%s and %s differ for %q", source, rewritten, text)
