@@ -27,6 +27,9 @@ const (
 	LastRelease = Format7
 )
 
+// ReleaseGo is the release of Go for these commits. With a later one, they would evaluate some writes differently.
+const ReleaseGo = "go1.26.8"
+
 // Release returns the path of the quord binary of an earlier commit. It builds the binary from the history of the
 // repository, and keeps it in bin/releases for later calls.
 func Release(commit string) (path string, err error) {
@@ -55,6 +58,7 @@ func Release(commit string) (path string, err error) {
 	// The binary gets its name only when it is complete, because another test may look for it at the same time.
 	partial := fmt.Sprintf("%s.%d", path, os.Getpid())
 	build := exec.Command("go", "build", "-C", tree, "-trimpath", "-ldflags", "-X main.commit="+commit, "-o", partial, "./cmd/quord")
+	build.Env = append(os.Environ(), "GOTOOLCHAIN="+ReleaseGo)
 	for _, cmd := range []*exec.Cmd{unpack, build} {
 		if out, err := cmd.CombinedOutput(); err != nil {
 			return "", fmt.Errorf("build commit %s: %w\n%s", commit, err, out)
@@ -63,7 +67,7 @@ func Release(commit string) (path string, err error) {
 	return path, os.Rename(partial, path)
 }
 
-func releaseName(commit string) string { return "quord-" + commit }
+func releaseName(commit string) string { return "quord-" + commit + "-" + ReleaseGo }
 
 // Use makes the node run another binary from its next start on.
 func (n *Node) Use(binary string) { n.binary = binary }

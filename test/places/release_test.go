@@ -43,8 +43,9 @@ func buildLastRelease() error {
 	}
 	const script = `tree=$(mktemp -d); trap 'rm -rf "$tree"' EXIT
 		git clone --quiet --shared --no-checkout . "$tree"; git -C "$tree" checkout --quiet "$1"
-		go -C tools run ./dist -root "$tree" -out "$2" -version "v$3" -targets "linux/$4" -pgo=false`
-	cmd := exec.Command("sh", "-ec", script, "sh", cluster.LastRelease, last.dir(), string(last), runtime.GOARCH)
+		go -C tools build -o "$tree/bin/" ./dist
+		GOTOOLCHAIN=$5 "$tree/bin/dist" -root "$tree" -out "$2" -version "v$3" -targets "linux/$4" -pgo=false`
+	cmd := exec.Command("sh", "-ec", script, "sh", cluster.LastRelease, last.dir(), string(last), runtime.GOARCH, cluster.ReleaseGo)
 	cmd.Dir = root
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("build the release %s: %w\n%s", cluster.LastRelease, err, out)

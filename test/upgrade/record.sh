@@ -28,5 +28,5 @@ if ((format >= 3 && format <= 6)); then cp "$recorder"/from3to6/*.go "$tree/reco
 for since in 2 3 4 5 6; do
   if ((format >= since)); then cp "$recorder/since$since"/*.go "$tree/recorder"; fi
 done
-GOARCH=amd64 GOAMD64=v1 go -C "$tree" run -trimpath ./recorder \
+GOTOOLCHAIN=go1.26.8 GOARCH=amd64 GOAMD64=v1 go -C "$tree" run -trimpath ./recorder \
 	--out "$root/internal/replica/statemachine/testdata/format$format.log.gz" "$@"
