@@ -21,7 +21,7 @@ CHECK_BESIDE := lint unit race-calm purego
 SOAK_STAGES := copies sizes large chaos misses seeds fuzz
 SOAK_BESIDE := worlds power residents
 RELEASE_STAGES := s3 failover regions watched story disks upgrade portable aging packaged systemd podman kubernetes race-live-long mutants
-RELEASE_BESIDE := race-long fixed-worlds arm64 amd64v3 sim footprint cross
+RELEASE_BESIDE := race-long fixed-worlds arm64 amd64v3 sim footprint cross compiler
 RELEASE_AFTER := short-day overload repeat
 
 # The sizes of the long stages. SEED is fresh unless it is given.
@@ -448,6 +448,10 @@ arm64: ## the evaluation of commands on arm64, under qemu on other processors
 
 amd64v3: ## the evaluation of commands with GOAMD64=v3, which has fused multiply-add
 	@GOAMD64=v3 tools/other-processor.sh amd64 $(GOTEST) -timeout $(SOAK_TIMEOUT) $(EVALUATION)
+
+.PHONY: compiler
+compiler: ## requires that a known fault of Go's compiler for amd64 hits no place in the product
+	@tools/narrow-loads.sh
 
 .PHONY: world
 world: build ## whole nodes under faults in virtual time, from seeds (ARGS='--seed 1 --seeds 100')

@@ -368,7 +368,7 @@ func (l *memtable) crowded(ops []kv.Op) bool {
 // bucketRange returns the first and the last bucket that may have keys in [lower, upper). An empty upper means no bound.
 func bucketRange(lower, upper []byte) (first, last uint32) {
 	if len(upper) == 0 {
-		return memkey.Bucket(lower), ^uint32(0)
+		return memkey.Bucket(lower), lastBucket
 	}
 	return memkey.Bucket(lower), memkey.Bucket(upper)
 }

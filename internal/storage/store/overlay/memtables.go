@@ -145,7 +145,7 @@ type cursor struct {
 	listed       []uint32 // the next buckets in order
 	first, last  uint32   // the buckets after these, if more is set
 	more         bool
-	window       uint64 // the number of neighbouring buckets that list looks up next
+	window       uint32 // the number of neighbouring buckets that list looks up next
 
 	bucket uint32   // the current bucket
 	inside bool     // the bucket may have keys that were not looked at yet
@@ -195,13 +195,13 @@ func (c *cursor) begin(l *memtable, d memkey.Direction, lower, upper []byte, num
 // list lists the next buckets in order.
 func (c *cursor) list() {
 	first, last := c.first, c.last
-	c.more = uint64(last-first) >= c.window
+	c.more = last-first >= c.window
 	switch {
 	case c.more && c.direction == memkey.Ascending:
-		last = first + uint32(c.window) - 1
+		last = first + c.window - 1
 		c.first = last + 1
 	case c.more:
-		first = last - uint32(c.window) + 1
+		first = last - c.window + 1
 		c.last = first - 1
 	}
 	c.window *= windowGrowth
