@@ -187,7 +187,6 @@ func (c *cursor) begin(l *memtable, d memkey.Direction, lower, upper []byte, num
 	c.first, c.last = bucketRange(lower, upper)
 	c.more = c.first <= c.last
 	c.window = firstWindow
-	c.list()
 	c.limit = minRead
 	c.next()
 }
