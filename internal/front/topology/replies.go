@@ -18,14 +18,10 @@ func (t *Topology) AppendID(out []byte) []byte { return resp.AppendBulk(out, t.N
 
 // AppendInfo appends the reply to CLUSTER INFO.
 func (t *Topology) AppendInfo(out []byte) []byte {
-	serving := map[int]bool{}
-	for _, s := range t.Slots {
-		serving[s.Node] = true
-	}
 	return resp.AppendVerbatim(out, fmt.Sprintf("cluster_state:ok\r\ncluster_slots_assigned:%d\r\ncluster_slots_ok:%[1]d\r\n"+
 		"cluster_slots_pfail:0\r\ncluster_slots_fail:0\r\ncluster_known_nodes:%d\r\ncluster_size:%d\r\ncluster_current_epoch:1\r\n"+
 		"cluster_my_epoch:1\r\ncluster_stats_messages_sent:0\r\ncluster_stats_messages_received:0\r\n"+
-		"total_cluster_links_buffer_limit_exceeded:0\r\n", slot.Count, len(t.Nodes), len(serving)))
+		"total_cluster_links_buffer_limit_exceeded:0\r\n", slot.Count, len(t.Nodes), len(t.owners())))
 }
 
 // AppendShardID appends the reply to CLUSTER MYSHARDID. A shard has the ID of its master.
@@ -56,6 +52,15 @@ func (t *Topology) shardOf(master int) []Node {
 	return append([]Node{t.Nodes[master]}, t.replicasOf(t.Nodes[master].ID)...)
 }
 
+// owners returns the positions of the nodes that have slots, in ascending order.
+func (t *Topology) owners() (nodes []int) {
+	for _, s := range t.Slots {
+		nodes = append(nodes, s.Node)
+	}
+	slices.Sort(nodes)
+	return slices.Compact(nodes)
+}
+
 // slotsOf returns the slots of the node at a position.
 func (t *Topology) slotsOf(node int) (owned []slot.Range) {
 	for _, s := range t.Slots {
@@ -66,13 +71,12 @@ func (t *Topology) slotsOf(node int) (owned []slot.Range) {
 	return owned
 }
 
-// AppendShards appends the reply to CLUSTER SHARDS: one shard for each master.
+// AppendShards appends the reply to CLUSTER SHARDS: one shard for each master with slots.
+// A dead node has none. If it were listed, go-redis would send it DBSIZE, SCRIPT LOAD and the like, and fail.
 func (t *Topology) AppendShards(out []byte) []byte {
-	out = resp.AppendArray(out, len(t.replicasOf("")))
-	for i, master := range t.Nodes {
-		if master.Master != "" {
-			continue
-		}
+	masters := t.owners()
+	out = resp.AppendArray(out, len(masters))
+	for _, i := range masters {
 		owned, nodes := t.slotsOf(i), t.shardOf(i)
 		out = resp.AppendMap(out, 2)
 		out = resp.AppendArray(resp.AppendBulk(out, "slots"), 2*len(owned))
