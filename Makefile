@@ -183,7 +183,7 @@ unit: ## unit tests of the packages without goroutines; fuzz targets run their c
 	$(GOTEST) -timeout 30m $$(go list ./... | grep -vxF "$$(go list $(CONCURRENT) ./internal/core ./internal/sim)")
 	$(GOTEST) -timeout 30m ./internal/core -run "^($$($(NOT_SHORT)))$$"
 	$(GOTEST) -timeout 30m ./internal/sim -run '^TestWorlds$$' -seed 101 -seeds 5 # one world of each kind
-	cd tools && $(GOTEST) ./...
+	cd tools && $(GOTEST) -count 1 ./...
 	cd test && $(GOTEST) -count 1 $(addprefix ./,$(CALM_TESTS))
 
 fixed-worlds: ## all tests of the core and the simulator at full size, with their fixed seeds

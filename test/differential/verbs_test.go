@@ -100,7 +100,7 @@ func TestImportOfFiles(t *testing.T) {
 	load(0, "imported 2 keys", "\ufeff[\n"+`{"key":"a","value":42},`+"\n"+`{"key":"b","value":5.0}]`+"\n")
 	load(0, "imported 2 keys", "{\n"+` "key": "a", "value": "42"`+"\n}\n{\n"+` "key": "b", "value": "5.0"`+"\n}\n")
 	untilReply(t, to, "MGET a b", "42\r\n$3\r\n5.0")
-	load(1, "object 2: the array is cut off", `[{"key":"a","value":42}`)
+	load(1, "object 2: the file is cut off", `[{"key":"a","value":42}`)
 	load(1, "object 2: the file is cut off", `[{"key":"a","value":42},`)
 	load(1, "in the order of the export", `{"key":"a","value":1}`+"\n"+`{"key":"l","type":"list","value":[2],"more":true}`)
 	load(1, `"far" in database 20: `+addrOf(to)+" has no database 20", `{"db":20,"key":"far","value":1}`+"\n"+`{"key":"near","value":1}`)

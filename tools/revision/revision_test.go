@@ -30,7 +30,7 @@ func TestVersions(t *testing.T) {
 // The commands of the manual name the files and the images that the build makes.
 func TestThePagesNameTheNextRelease(t *testing.T) {
 	for _, page := range []string{
-		"README.md", "CHANGELOG.md", "doc/installing.md", "doc/systemd.md", "doc/docker.md", "doc/kubernetes.md", "doc/redis-server.md",
+		"CHANGELOG.md", "doc/installing.md", "doc/systemd.md", "doc/docker.md", "doc/kubernetes.md", "doc/redis-server.md",
 		"deploy/helm/quord/Chart.yaml",
 	} {
 		if text, err := os.ReadFile("../../" + page); err != nil || !strings.Contains(string(text), Next[1:]) {

@@ -75,7 +75,7 @@ func (l *lineReader) read() ([]byte, error) {
 	l.left.N = maxLine
 	if l.array && !l.objects.More() {
 		if end, _ := l.objects.Token(); end != json.Delim(']') {
-			return nil, errors.New("the array is cut off: want ] at its end")
+			return nil, errors.New("want ] at the end of the array")
 		}
 		if _, err := l.objects.Token(); !errors.Is(err, io.EOF) {
 			return nil, errors.New("want nothing after the array")
