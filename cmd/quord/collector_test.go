@@ -90,6 +90,9 @@ func TestLongValuesEarnLittleGarbage(t *testing.T) {
 			t.Errorf("%+v: the heap may grow by %d %%", c, got)
 		}
 	}
+	if got := heapPercent(800<<20, 4<<20, 32<<20); got != 15 {
+		t.Errorf("a large heap of leaves may grow by %d %%", got)
+	}
 	var calls atomic.Int32
 	afterEachCollection(t.Context(), func() { calls.Add(1) })
 	for deadline := time.Now().Add(time.Minute); calls.Load() < 3; runtime.GC() {
