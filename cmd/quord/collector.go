@@ -90,7 +90,8 @@ func (g *growth) change(which *int, percent int) {
 
 // heapPercent returns by how much a heap may grow. A collection takes time for the bytes with pointers, which it scans, and none for long
 // values. So the copies that a large command holds for a moment do not earn four times as much garbage. Beyond
-// muchGarbage, collections are rare enough, and memory counts more. The many leaves of a large heap have no pointers, but each one is marked.
+// muchGarbage, collections are rare enough, and memory counts more.
+// The store keeps keys in many small blocks, its leaves. They have no pointers, but a collection still marks each one.
 func heapPercent(live, scanned, leastGarbage uint64) int {
 	const perScanned, step = 4, 5
 	const muchGarbage, perScannedBeyond = 512 << 20, 2

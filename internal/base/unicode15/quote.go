@@ -29,7 +29,7 @@ func Sprintf(format string, args ...any) string {
 	return fmt.Sprintf(format, args...)
 }
 
-// Errorf is to fmt.Errorf what Sprintf is to fmt.Sprintf.
+// Errorf is like fmt.Errorf, but quotes as Sprintf does.
 func Errorf(format string, args ...any) error {
 	wrapStrings(args)
 	return fmt.Errorf(format, args...)

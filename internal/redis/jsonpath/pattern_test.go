@@ -10,8 +10,8 @@ import (
 	"github.com/quorddb/quord/internal/redis/jsontext"
 )
 
-// A filter decides what a write changes, and the states of a pattern decide whether it exceeds its work. So Go's syntax of regular
-// expressions is part of the format.
+// A filter selects the values that a write changes, and a pattern with many states can exceed the limit of work. So Go's syntax of
+// regular expressions is part of the format.
 //
 // If this test fails with a new release of Go, replicas built with it would diverge from the others. Do not just update the test:
 // keep the old behaviour, as inUnicode15 does.

@@ -28,10 +28,11 @@ var (
 	nextMember = regexp.MustCompile(`(?s)^(?:(` + asciiClass + `)|(` + namedClass + `)|(` + escape + `|.)(?:-(` + escape + `|[^\]]))?)`)
 )
 
-// inUnicode15 rewrites a valid expression, so that it matches as with Unicode 15 whatever tables package regexp has. Named classes become
-// lists of ranges, and so do brackets and letters whose case is ignored. It fails if Unicode 15 lacks a class.
+// inUnicode15 rewrites a valid expression, so that its matches do not depend on Go's tables of Unicode. Each class becomes a list of
+// ranges from Unicode 15. It fails if Unicode 15 lacks a named class.
 //
-// Such a letter splits its word, which adds states. So the cost is counted on a second text, where it is a character without cases.
+// Under (?i), a letter that has gained a case since Unicode 15 becomes a class too. That splits its word, and adds states. So the cost is
+// counted on a second text, in which a character without cases replaces the letter.
 func inUnicode15(source string) (matching, counting string, ok bool) {
 	if !mayReadTables.MatchString(source) {
 		return source, source, true
@@ -145,7 +146,7 @@ func (r *rewriter) brackets(opening string, members func()) {
 	r.out.WriteByte(']')
 }
 
-// members rewrites what follows an opening bracket, and drops the closing one. The first member may be "]".
+// members rewrites the members of a class in brackets, and skips the closing bracket. The first member may be "]".
 func (r *rewriter) members() {
 	for closed := false; !closed; r.rest, closed = strings.CutPrefix(r.rest, "]") {
 		m := nextMember.FindStringSubmatch(r.rest)

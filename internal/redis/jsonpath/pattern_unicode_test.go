@@ -40,7 +40,7 @@ func TestPatternsHaveUnicode15(t *testing.T) {
 	}
 }
 
-// The sum is what the release of format 7 gives, which Go 1.26 has built.
+// The expected sum comes from release 0.7.0, built with Go 1.26.
 func TestPatternsMatchAsInFormat7(t *testing.T) {
 	tokens := strings.Fields(`a k K é ɤ Ɤ ΐ \x{1FD3} \633 \x{10D50} \x41 . ^ $ | ( ) ) (?: (?P<i> (?i) (?i) (?i: (?-i) (?s-i: * + ? {2} {
 		[ [ [^ ] ] ] - - a-z ɐ-ɯ \x{10D00}-\x{10D6F} [:upper:] [:^alpha:] [: \w \W \d \b \n \\ \] \Q \E \x{D800}
