@@ -22,6 +22,7 @@ const (
 // pattern is a compiled regular expression. regexp is nil if it is invalid.
 type pattern struct {
 	regexp *regexp.Regexp
+	swap   swap
 	states int
 }
 
@@ -46,8 +47,10 @@ func (w *walker) matches(s, expression jsondoc.Value, whole bool) bool {
 		}
 		w.patterns[source] = p
 	}
-	return p.regexp != nil && w.afford(int64(p.states)*int64(s.Size())*matchWork) && p.regexp.Match(w.content(s))
+	return p.regexp != nil && w.afford(int64(p.states)*int64(s.Size())*matchWork) && p.matches(w.content(s))
 }
+
+func (p pattern) matches(text []byte) bool { return p.regexp.Match(p.swap.text(text)) }
 
 func (w *walker) compile(source string) (p pattern) {
 	work := int64(len(source)) * patternByteWork
@@ -58,19 +61,16 @@ func (w *walker) compile(source string) (p pattern) {
 		return p
 	}
 	w.hold(treeBytes(source))
+	source, swap, ok := inUnicode15(source)
+	if !ok {
+		return p
+	}
 	tree, err := syntax.Parse(source, syntax.Perl)
 	if err != nil {
 		return p
 	}
-	matching, counting, ok := inUnicode15(source)
-	if counting != source {
-		tree, err = syntax.Parse(counting, syntax.Perl)
-	}
-	if !ok || err != nil {
-		return p
-	}
 	if p.states = states(tree); w.afford(int64(p.states) * stateWork) {
-		p.regexp = w.program(matching, tree, p.states)
+		p.regexp, p.swap = w.program(source, tree, p.states, swap), swap
 	}
 	return p
 }

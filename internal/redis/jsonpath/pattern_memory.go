@@ -35,9 +35,9 @@ func treeBytes(source string) int {
 //
 // For an expression that begins with ^, package regexp builds a faster one-pass program, in which each state has a copy of its characters:
 // ^\pL{990} takes megabytes. An empty group before the ^ prevents that, and changes no match.
-func (w *walker) program(source string, tree *syntax.Regexp, states int) *regexp.Regexp {
+func (w *walker) program(source string, tree *syntax.Regexp, states int, s swap) *regexp.Regexp {
 	w.hold(states * (stateBytes + groupBytes*tree.MaxCap()))
-	onePass := states * bounds(tree) * boundBytes
+	onePass := states * bounds(tree, s) * boundBytes
 	if w.onePass+onePass > maxOnePass && !hasSurrogate(tree) {
 		if r, err := regexp.Compile("()" + source); err == nil { // otherwise the tree has become too deep
 			return r
@@ -45,15 +45,17 @@ func (w *walker) program(source string, tree *syntax.Regexp, states int) *regexp
 	}
 	w.onePass += onePass
 	w.hold(onePass)
-	r, _ := regexp.Compile(source) // nil if a split word has made the tree too deep
-	return r
+	return regexp.MustCompile(source)
 }
 
-// bounds returns the number of characters, and of bounds of their ranges, in an expression.
-func bounds(tree *syntax.Regexp) int {
+// bounds returns the number of characters, and of bounds of their ranges, in an expression before its swap.
+func bounds(tree *syntax.Regexp, s swap) int {
 	n := len(tree.Rune)
+	if tree.Op == syntax.OpCharClass {
+		n = s.boundsBefore(tree.Rune)
+	}
 	for _, sub := range tree.Sub {
-		n += bounds(sub)
+		n += bounds(sub, s)
 	}
 	return n
 }

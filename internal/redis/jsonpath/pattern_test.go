@@ -54,10 +54,10 @@ func TestASmallerProgramMatchesAlike(t *testing.T) {
 				continue
 			}
 			d := jsondoc.Open(nil, nil, &jsontext.Meter{Left: jsontext.MaxWork})
-			smaller := (&walker{doc: &d, onePass: maxOnePass + 1}).compile(source).regexp
+			smaller := (&walker{doc: &d, onePass: maxOnePass + 1}).compile(source)
 			for range 30 {
-				if s := draw(letters, 3); smaller.MatchString(s) != plain.MatchString(s) {
-					t.Fatalf("%s and %s differ for %q", smaller, plain, s)
+				if s := draw(letters, 3); smaller.matches([]byte(s)) != plain.MatchString(s) {
+					t.Fatalf("%s and %s differ for %q", smaller.regexp, plain, s)
 				}
 			}
 		}

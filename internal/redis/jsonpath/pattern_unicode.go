@@ -6,97 +6,87 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode"
 	"unicode/utf16"
 	"unicode/utf8"
 
 	"github.com/quorddb/quord/internal/base/unicode15"
 )
 
-// The parts of a valid regular expression. Of several alternatives, the first one wins.
+// The parts of a regular expression. Of several alternatives, the first one wins.
 const (
-	namedClass = `\\[pP](?:\{[^}]*\}|.)`
+	namedClass = `\\[pP](?:\{[^}]*\}?|.)`
 	asciiClass = `\[:\^?[a-z]+:\]|\\[dDsSwW]`
-	escape     = `\\x\{[^}]*\}|\\x..|\\[0-7]{1,3}|\\.`
+	escape     = `\\x\{[^}]*\}?|\\x..|\\[0-7]{1,3}|\\.`
 )
 
 var (
-	// mayReadTables finds a named class, or flags before a character beyond ASCII.
-	mayReadTables = regexp.MustCompile(`(?s)\\[pP]|\(\?.*(?:[^[:ascii:]]|\\[x0-7])`)
+	// mayReadTables finds a named class, or what may be a character beyond ASCII.
+	mayReadTables = regexp.MustCompile(`\\[pPx0-7]|[^[:ascii:]]`)
 
 	nextToken  = regexp.MustCompile(`(?s)^(?:\\Q.*?(?:\\E|$)|\(\?[imsU-]*[:)]|\[\^?|` + namedClass + `|` + escape + `|.)`)
 	nextMember = regexp.MustCompile(`(?s)^(?:(` + asciiClass + `)|(` + namedClass + `)|(` + escape + `|.)(?:-(` + escape + `|[^\]]))?)`)
 )
 
-// inUnicode15 rewrites a valid expression, so that its matches do not depend on Go's tables of Unicode. Each class becomes a list of
-// ranges from Unicode 15. It fails if Unicode 15 lacks a named class.
+// inUnicode15 rewrites an expression, so that its tree does not depend on Go's tables of Unicode. Each named class becomes a list of
+// ranges from Unicode 15, and a swap hides the cases that have been added since. The result tests strings with the same swap.
 //
-// Under (?i), a letter that has gained a case since Unicode 15 becomes a class too. That splits its word, and adds states. So the cost is
-// counted on a second text, in which a character without cases replaces the letter.
-func inUnicode15(source string) (matching, counting string, ok bool) {
+// An invalid expression fails here, or stays invalid.
+func inUnicode15(source string) (rewritten string, s swap, ok bool) {
 	if !mayReadTables.MatchString(source) {
-		return source, source, true
+		return source, 0, true
 	}
-	r := rewriter{rest: source}
-	matching = r.all()
-	if counting = matching; r.splitWord {
-		counting = (&rewriter{rest: source, counts: true}).all()
-	}
-	return matching, counting, !r.unknownClass
-}
-
-// unassignedPlanes moves a letter to where Unicode has no characters.
-const unassignedPlanes = 0x40000
-
-type rewriter struct {
-	counts       bool // it writes the second text
-	splitWord    bool
-	rest         string
-	out          strings.Builder
-	ignoreCase   bool
-	outside      []bool // ignoreCase before each open group
-	unknownClass bool
-}
-
-func (r *rewriter) all() string {
-	for r.rest != "" {
+	r := rewriter{rest: source, swap: swapFor(source), invalid: !utf8.ValidString(source), alternatives: strings.Contains(source, "|")}
+	for r.rest != "" && !r.invalid {
 		r.token()
 	}
-	return r.out.String()
+	return string(r.out), r.swap, !r.invalid
+}
+
+type rewriter struct {
+	swap       swap
+	rest       string
+	out        []byte
+	ignoreCase bool
+	outside    []bool // ignoreCase before each open group
+	invalid    bool
+
+	alternatives bool              // the expression may have some
+	ranges       []unicode15.Range // a buffer
+}
+
+// classMember is a part of a class: a class such as \w or [:alpha:], a class such as \pL, or a range.
+type classMember struct {
+	ascii, named string
+	span         unicode15.Range
 }
 
 func (r *rewriter) token() {
+	begin := r.rest
 	token := nextToken.FindString(r.rest)
 	r.rest = r.rest[len(token):]
 	switch {
 	case token[0] == '[':
-		r.brackets(token, r.members)
-	case strings.HasPrefix(token, `\p`), strings.HasPrefix(token, `\P`):
-		r.brackets("[", func() { r.named(token) })
+		members := r.members()
+		r.class(begin[:len(begin)-len(r.rest)], token, members)
+	case isNamed(token):
+		r.class(token, "[", []classMember{{named: token}})
 	case strings.HasPrefix(token, `\Q`):
-		r.out.WriteString(`\Q`)
-		for _, c := range strings.TrimSuffix(token[2:], `\E`) {
-			if r.needsItsCases(c) {
-				r.out.WriteString(`\E`)
-				r.letter(c)
-				r.out.WriteString(`\Q`)
-			} else {
-				r.out.WriteRune(c)
-			}
-		}
-		r.out.WriteString(`\E`)
+		r.write(strings.Map(r.swap.of, token))
 	case token[0] == '(':
 		r.open(token)
-	case token == ")":
+	case token == ")" && len(r.outside) > 0:
 		r.ignoreCase, r.outside = r.outside[len(r.outside)-1], r.outside[:len(r.outside)-1]
-		r.out.WriteString(token)
+		r.write(token)
 	default:
-		if c := character(token); r.needsItsCases(c) {
-			r.letter(c)
-		} else {
-			r.out.WriteString(token)
+		if c := character(token); r.swap.of(c) != c {
+			token = string(r.swap.of(c))
 		}
+		r.write(token)
 	}
+}
+
+func isNamed(token string) bool {
+	return strings.HasPrefix(token, `\p`) || strings.HasPrefix(token, `\P`)
 }
 
 // open copies "(", "(?flags:" or "(?flags)". The last one opens no group.
@@ -106,120 +96,128 @@ func (r *rewriter) open(token string) {
 	}
 	on, off, _ := strings.Cut(token, "-")
 	r.ignoreCase = (r.ignoreCase || strings.Contains(on, "i")) && !strings.Contains(off, "i")
-	r.out.WriteString(token)
+	r.write(token)
 }
 
-// needsItsCases reports whether package regexp would match other cases of a letter than Unicode 15 has.
-func (r *rewriter) needsItsCases(c rune) bool {
-	if !r.ignoreCase {
-		return false
-	}
-	others := unicode15.OtherCases(unicode15.Range{First: c, Last: c})
-	for other := unicode.SimpleFold(c); other != c; other = unicode.SimpleFold(other) {
-		if !slices.Contains(others, other) {
-			return true
-		}
-	}
-	return false
-}
-
-// letter writes a letter that needs its cases.
-func (r *rewriter) letter(c rune) {
-	if r.splitWord = true; r.counts {
-		r.out.WriteRune(c + unassignedPlanes)
-	} else {
-		r.brackets("[", func() { r.span(c, c) })
-	}
-}
-
-// brackets writes a class to which package regexp adds no cases. A repetition after the closing (?i) still applies to the class.
-func (r *rewriter) brackets(opening string, members func()) {
-	if r.ignoreCase {
-		r.out.WriteString("(?-i)")
-		defer r.out.WriteString("(?i)")
-	}
-	r.out.WriteString(opening)
-	empty := r.out.Len()
-	if members(); r.out.Len() == empty {
-		r.out.WriteString(`\P{Any}`) // brackets must have a member
-	}
-	r.out.WriteByte(']')
-}
-
-// members rewrites the members of a class in brackets, and skips the closing bracket. The first member may be "]".
-func (r *rewriter) members() {
-	for closed := false; !closed; r.rest, closed = strings.CutPrefix(r.rest, "]") {
+// members reads the members of a class in brackets, and the closing bracket. The first member may be "]".
+func (r *rewriter) members() (members []classMember) {
+	for closed := false; !closed && r.rest != ""; r.rest, closed = strings.CutPrefix(r.rest, "]") {
 		m := nextMember.FindStringSubmatch(r.rest)
-		r.rest = r.rest[len(m[0]):]
-		switch ascii, named, first, last := m[1], m[2], m[3], m[4]; {
-		case ascii != "":
-			r.ascii(ascii)
-		case named != "":
-			r.named(named)
-		case last != "":
-			r.span(character(first), character(last))
-		default:
-			r.span(character(first), character(first))
+		ascii, named, first, last := m[1], m[2], m[3], m[4]
+		if ascii == "" && strings.HasPrefix(r.rest, "[:") && strings.Contains(r.rest[2:], ":]") {
+			r.invalid = true // the parser takes all up to ":]" for a name, also beyond the class
 		}
+		if last == "" {
+			last = first
+		}
+		r.rest = r.rest[len(m[0]):]
+		members = append(members, classMember{ascii, named, unicode15.Range{First: character(first), Last: character(last)}})
+	}
+	return members
+}
+
+// class rewrites a class with the given text. opening is "[" or "[^".
+func (r *rewriter) class(text, opening string, members []classMember) {
+	if _, err := syntax.Parse(text, syntax.Perl); err != nil {
+		r.invalid = true
+		return
+	}
+	if !r.ignoreCase || !slices.ContainsFunc(members, func(m classMember) bool { return m.named != "" }) {
+		r.brackets(opening, members, false)
+		return
+	}
+	// The parser must not add cases to a named class: it would add too many, and need milliseconds for that.
+	begin := len(r.out)
+	r.write("(?-i)")
+	r.brackets(opening, members, true)
+	if !r.alternatives {
+		r.write("(?i)") // a repetition after this still applies to the class
+		return
+	}
+	// To find equal beginnings of alternatives, the parser also compares the flag (?i) of classes. A class gets that flag back when it is
+	// merged into an empty one.
+	class := string(r.out[begin:])
+	r.out = r.out[:begin]
+	switch tree, _ := syntax.Parse(class, syntax.Perl); tree.Op { // the original was valid
+	case syntax.OpAnyChar: // a merge would turn these two into a dot
+		r.write(`\p{Any}`)
+	case syntax.OpAnyCharNotNL:
+		r.write(`[^\n]`)
+	default:
+		r.write(`(?:[^\x00-\x{10FFFF}]|` + class + `)`)
 	}
 }
 
-// ascii writes the members of a class such as \w or [:alpha:].
-func (r *rewriter) ascii(class string) {
-	flags := syntax.Perl
-	if r.ignoreCase {
-		flags |= syntax.FoldCase
+// brackets writes a class. With addCases, it adds the other cases of its letters.
+func (r *rewriter) brackets(opening string, members []classMember, addCases bool) {
+	r.write(opening)
+	empty := len(r.out)
+	for _, m := range members {
+		switch {
+		case m.named != "":
+			r.named(m.named)
+		case m.ascii != "" && addCases:
+			tree, _ := syntax.Parse("["+m.ascii+"]", syntax.Perl|syntax.FoldCase) // it was a part of a valid class
+			for bounds := range slices.Chunk(tree.Rune, 2) {
+				r.span(unicode15.Range{First: bounds[0], Last: bounds[1]})
+			}
+		case m.ascii != "":
+			r.write(m.ascii)
+		case addCases:
+			for _, c := range unicode15.OtherCases(m.span) {
+				r.bound(c)
+			}
+			fallthrough
+		default:
+			r.span(m.span)
+		}
 	}
-	tree, _ := syntax.Parse("["+class+"]", flags) // it was a part of a valid expression
-	for bounds := range slices.Chunk(tree.Rune, 2) {
-		r.write(bounds[0], bounds[1])
+	if len(r.out) == empty {
+		r.write(`\P{Any}`) // brackets must have a member
 	}
+	r.write("]")
 }
 
 // named writes the members of a class such as \pL, \P{Greek} or \p{^Lu}.
 func (r *rewriter) named(class string) {
 	name, negated := strings.CutPrefix(strings.Trim(class[2:], "{}"), "^")
 	members, exists := unicode15.Class(name, r.ignoreCase)
-	r.unknownClass = r.unknownClass || !exists
+	r.invalid = r.invalid || !exists
 	if negated != (class[1] == 'P') {
 		members = members.Others()
 	}
 	for _, in := range members {
-		r.write(in.First, in.Last)
+		r.span(in)
 	}
 }
 
-// span writes a range, with the other cases of its letters if case is ignored.
-func (r *rewriter) span(first, last rune) {
-	r.write(first, last)
-	if r.ignoreCase {
-		for _, c := range unicode15.OtherCases(unicode15.Range{First: first, Last: last}) {
-			r.write(c, c)
+// span writes a range, after the swap.
+func (r *rewriter) span(all unicode15.Range) {
+	r.ranges = r.swap.appendRanges(r.ranges[:0], all)
+	for _, in := range r.ranges {
+		if r.bound(in.First); in.Last != in.First {
+			r.write("-")
+			r.bound(in.Last)
 		}
-	}
-}
-
-func (r *rewriter) write(first, last rune) {
-	if r.bound(first); last != first {
-		r.out.WriteByte('-')
-		r.bound(last)
 	}
 }
 
 func (r *rewriter) bound(c rune) {
 	if c < utf8.RuneSelf || utf16.IsSurrogate(c) {
-		r.out.WriteString(`\x{` + strconv.FormatInt(int64(c), 16) + `}`)
+		r.write(`\x{` + strconv.FormatInt(int64(c), 16) + `}`)
 	} else {
-		r.out.WriteRune(c)
+		r.out = utf8.AppendRune(r.out, c)
 	}
 }
 
-// character returns the character that a token stands for, or 0 for an escape such as \b or \d.
+func (r *rewriter) write(s string) { r.out = append(r.out, s...) }
+
+// character returns the character that a token stands for, or 0 for an invalid escape, or one such as \b or \d.
 func character(token string) rune {
 	if c, _ := utf8.DecodeRuneInString(token); c != '\\' {
 		return c
 	}
-	if tree, _ := syntax.Parse(token, syntax.Perl); tree.Op == syntax.OpLiteral { // it was a part of a valid expression
+	if tree, err := syntax.Parse(token, syntax.Perl); err == nil && tree.Op == syntax.OpLiteral {
 		return tree.Rune[0]
 	}
 	return 0

@@ -5,9 +5,12 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
+	"unicode"
 
+	"github.com/quorddb/quord/internal/base/unicode15"
 	"github.com/quorddb/quord/internal/redis/jsondoc"
 	"github.com/quorddb/quord/internal/redis/jsontext"
 )
@@ -34,7 +37,7 @@ func TestPatternsHaveUnicode15(t *testing.T) {
 		{`(?i:[ɐ-ɯ])`, "\uA7CB", false},
 		{`(?i)[^\x{390}]`, "\u1FD3", true},
 	} {
-		if p, _ := compiled(c.source); p.regexp.MatchString(c.text) != c.want {
+		if p, _ := compiled(c.source); p.matches([]byte(c.text)) != c.want {
 			t.Errorf("%s for %+q: want %t", c.source, c.text, c.want)
 		}
 	}
@@ -61,7 +64,7 @@ func TestPatternsMatchAsInFormat7(t *testing.T) {
 			for range i % 2 * (1 + chance.IntN(2)) {
 				text += string(letters[chance.IntN(len(letters))])
 			}
-			if results = append(results, '0'); p.regexp.MatchString(text) {
+			if results = append(results, '0'); p.matches([]byte(text)) {
 				results[i], matches = '1', matches+1
 			}
 		}
@@ -72,19 +75,96 @@ func TestPatternsMatchAsInFormat7(t *testing.T) {
 	}
 }
 
-// Unicode has not changed the characters of ASCII, so the rewriting changes no match among them.
+// The parser merges letters, classes and alternatives by their cases. The expected sum comes from release 0.7.0, built with Go 1.26.
+func TestAlternativesCostAsInFormat7(t *testing.T) {
+	atoms := strings.Fields(`a A 0 ɤ Ɤ ΐ \x{1FD3} ꟓ \x{A7D2} \Qaɤ\E [aA] [ɤꟋ] [\x{1C89}-\x{1C8A}] [^ɤ] [ɐ-ɯ] [0-9] \d . (?s:.) [^\n] [\s\S]
+		\pN \PL \p{Zl} \p{Braille} [⠀-⣿] \p{Any} [\pL\PL] [^\n\P{Any}] [^\W\pN] [ɤ\p{Lu}] [^\x00-\x{1C88}\x{1C8B}-\x{10FFFF}]
+		\x{40050} [\x{40000}-\x{40060}] [\x{400C0}\x{400C1}] (?i) (?-i)`)
+	letters := []rune("aA0ɤ\uA7CB\u0390\u1FD3\uA7D2\uA7D3\u1C89\u1C8A⠁\n\U00040050\U00040070\U000400C0\U00040100")
+	chance := rand.New(rand.NewPCG(5, 6))
+	var draw func(few []string, depth int) string
+	draw = func(few []string, depth int) (s string) {
+		for range 1 + chance.IntN(5) {
+			if depth > 0 && chance.IntN(5) == 0 {
+				s += [...]string{"(", "(?:", "(?i:", "(?-i:"}[chance.IntN(4)] + draw(few, depth-1) + ")"
+			} else {
+				s += few[chance.IntN(len(few))]
+			}
+			s += [...]string{"", "", "", "", "|", "|", "|", "{2}", "*"}[chance.IntN(9)]
+		}
+		return s
+	}
+	sum := sha256.New()
+	for range 1500 {
+		few := []string{atoms[chance.IntN(len(atoms))], atoms[chance.IntN(len(atoms))], atoms[chance.IntN(len(atoms))]}
+		source := [...]string{"^(?:", "(?i)^(?:"}[chance.IntN(2)] + draw(few, 2) + ")$"
+		p, held := compiled(source)
+		fmt.Fprint(sum, source, p.states, held)
+		for i := 0; p.regexp != nil && i < 3*len(letters); i++ {
+			text := string(letters[i/3])
+			for range i % 3 {
+				text += string(letters[chance.IntN(len(letters))])
+			}
+			fmt.Fprint(sum, p.matches([]byte(text)))
+		}
+	}
+	if got := fmt.Sprintf("%x", sum.Sum(nil)[:8]); got != "b34c91f9525d3915" {
+		t.Errorf("the sum is %s", got)
+	}
+}
+
+// The depths are those of release 0.7.0, built with Go 1.26.
+func TestPatternsNestAsInFormat7(t *testing.T) {
+	for inner, groups := range map[string]int{`(?i)aɤ`: 999, `(?i:a)[ɤꟋ]`: 998, `(?i)ɤa+|Ɤb+`: 996, `(?i)a\pL|b`: 997} {
+		for depth, valid := range map[int]bool{groups: true, groups + 1: false} {
+			if p, _ := compiled(strings.Repeat("(", depth) + inner + strings.Repeat(")", depth)); (p.regexp != nil) != valid {
+				t.Errorf("%s in %d groups: want it to be valid: %t", inner, depth, valid)
+			}
+		}
+	}
+}
+
+// A swap cannot hide every change of Unicode. If this test fails with a new release of Go, replicas built with it would diverge.
+func TestASwapHidesAllNewCases(t *testing.T) {
+	for c := range rune(unicode.MaxRune + 1) {
+		var others []rune
+		for other := unicode.SimpleFold(c); other != c; other = unicode.SimpleFold(other) {
+			if !slices.Contains(newCases(), other) {
+				others = append(others, other)
+			}
+		}
+		want := unicode15.OtherCases(unicode15.Range{First: c, Last: c})
+		if !slices.Equal(slices.Sorted(slices.Values(others)), slices.Sorted(slices.Values(want))) {
+			t.Errorf("%U has the other cases %U, want %U", c, others, want)
+		}
+	}
+	var source strings.Builder
+	for c := rune(swapFor("")); source.Len() <= jsontext.MaxWork/patternByteWork; c += rune(len(newCases())) {
+		source.WriteRune(c)
+	}
+	if s := swapFor(source.String()); int(s)+len(newCases()) > unassignedEnd {
+		t.Errorf("the longest expression gets the block at %U", s)
+	}
+}
+
+// The rewriting makes no expression valid. Unicode has not changed the characters of ASCII, so it changes no match among them.
 func FuzzInUnicode15(f *testing.F) {
-	for _, source := range []string{`(?i)[^]a-c\pL[:digit:]-]+é`, `(a(?i)\Qɤ\\E*)|\P{^Lu}{2}`, `(?i:\x41[\101-\x{17f}])\pN`} {
+	for _, source := range []string{
+		`(?i)[^]a-c\pL[:digit:]-]+é`, `(a(?i)\Qɤ\\E*)|\P{^Lu}{2}`, `(?i:\x41[\101-\x{17f}])\pN`, `é[[:a]b:]`, `é)`, `[é`, `\p{L`, `é\`, `[\bé]`, `\ɤ`,
+	} {
 		f.Add(source, "Ab1")
 	}
 	f.Fuzz(func(t *testing.T, source, text string) {
-		plain, err := regexp.Compile(source)
-		if err != nil {
+		rewritten, _, ok := inUnicode15(source)
+		plain, plainErr := regexp.Compile(source)
+		if !ok {
+			if plainErr == nil && !strings.Contains(strings.ToLower(source), `\p{`) { // Unicode 15 lacks some names
+				t.Errorf("%s has become invalid", source)
+			}
 			return
 		}
-		rewritten, _, ok := inUnicode15(source)
 		text = strings.Map(func(r rune) rune { return r & 0x7f }, text)
-		if ok && regexp.MustCompile(rewritten).MatchString(text) != plain.MatchString(text) {
+		if r, err := regexp.Compile(rewritten); (err == nil) != (plainErr == nil) || err == nil && r.MatchString(text) != plain.MatchString(text) {
 			t.Errorf("%s and %s differ for %q", source, rewritten, text)
 		}
 	})
