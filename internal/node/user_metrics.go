@@ -27,8 +27,8 @@ func (n *Node) userMetrics(e httpd.Emitter) {
 		e.Counter("quord_user_bytes_total", "Bytes from and to the clients of a user.", float64(u.Total.Bytes), user...)
 		e.Counter("quord_user_work_seconds_total", "Work of a user's clients, an estimate of its processor time.", u.Total.Cost().Seconds(), user...)
 		e.Gauge("quord_user_work_limit", "Limit of the rate of quord_user_work_seconds_total; 0 means none.", (time.Duration(u.Limits.Work) * time.Microsecond).Seconds(), user...)
-		e.Counter("quord_user_held_seconds_total", "Time for which that limit has held back the connections of a user.", u.Total.Held.Seconds(), user...)
-		e.Counter("quord_user_refused_total", "Commands of a user that were refused because of that limit.", float64(u.Total.Refused), user...)
+		e.Counter("quord_user_held_seconds_total", "Time for which the limit of work has held back the connections of a user.", u.Total.Held.Seconds(), user...)
+		e.Counter("quord_user_refused_total", "Commands of a user that were refused because of its limit of work.", float64(u.Total.Refused), user...)
 	}
 }
 
