@@ -31,8 +31,7 @@ var mayBeUnassigned = regexp.MustCompile(`\\x\{[[:xdigit:]]+\}|[\x{40000}-\x{DFF
 // swap hides the new cases from package regexp. It exchanges their letters with a block of unassigned characters, in an expression
 // and in the strings that it tests. Its value is the first character of the block. The zero swap exchanges nothing.
 //
-// The expression names no character of the block, so each class has all of them or none. Their new cases thus change nothing, and the
-// parser builds the tree that it would build with Unicode 15.
+// The expression names no character of the block, so each class has all of them or none. Their new cases thus change no match.
 type swap rune
 
 // swapFor returns the swap with the first block that an expression does not name. The longest expression is too short to name all.

@@ -27,10 +27,11 @@ var (
 	nextMember = regexp.MustCompile(`(?s)^(?:(` + asciiClass + `)|(` + namedClass + `)|(` + escape + `|.)(?:-(` + escape + `|[^\]]))?)`)
 )
 
-// inUnicode15 rewrites an expression, so that its tree does not depend on Go's tables of Unicode. Each named class becomes a list of
+// inUnicode15 rewrites an expression, so that it does not depend on Go's tables of Unicode. Each named class becomes a list of
 // ranges from Unicode 15, and a swap hides the cases that have been added since. The result tests strings with the same swap.
 //
-// An invalid expression fails here, or stays invalid.
+// An invalid expression fails here, or stays invalid. A valid one has the matches of Go 1.26, and nearly always its states. They can differ
+// where the parser counts its own nodes and ranges: at its limits of size, and when it merges classes with and without (?i).
 func inUnicode15(source string) (rewritten string, s swap, ok bool) {
 	if !mayReadTables.MatchString(source) {
 		return source, 0, true
