@@ -17,7 +17,8 @@ import (
 
 // This file fills the clusters of TestDrawnCopies. The source gets about 2 MiB at first, and as much again as its changes.
 
-const roomyLimit, tightSourceLimit, tightTargetLimit = "64mb", "3mb", "1500kb"
+// The roomy limit also has room for the sketches of over 100 MiB that generated commands may create.
+const roomyLimit, tightSourceLimit, tightTargetLimit = "8gb", "3mb", "1500kb"
 
 // dataLimit is the maxmemory of a cluster, or of its keyspace cache:. The zero value is none.
 type dataLimit struct {
