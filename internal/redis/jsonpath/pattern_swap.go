@@ -48,7 +48,7 @@ func swapFor(source string) swap {
 	return swap(block * size)
 }
 
-// of returns the character that takes the place of c, and whose place c takes.
+// of returns the character that c is exchanged with, or c itself.
 func (s swap) of(c rune) rune {
 	letters := newCases()
 	if i, found := slices.BinarySearch(letters, c); found {

@@ -20,7 +20,7 @@ const (
 )
 
 var (
-	// mayReadTables finds a named class, or what may be a character beyond ASCII.
+	// mayReadTables finds a named class, a numeric escape or a character beyond ASCII.
 	mayReadTables = regexp.MustCompile(`\\[pPx0-7]|[^[:ascii:]]`)
 
 	nextToken  = regexp.MustCompile(`(?s)^(?:\\Q.*?(?:\\E|$)|\(\?[imsU-]*[:)]|\[\^?|` + namedClass + `|` + escape + `|.)`)
