@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorddb/quord/internal/redis/request"
+	"github.com/quorddb/quord/internal/serving/pipeline"
 	"github.com/quorddb/quord/internal/sim"
 )
 
@@ -26,7 +27,7 @@ func (w *world) flood(n *sim.Machine, prefix string, count int) (calls []*sim.Ca
 }
 
 // A coordinator with work for more than two timeouts answers everybody in time, or clients would send their writes again. A write
-// that it refuses is never executed. A node with one client does not wait for the others.
+// that it refuses is never executed. A node with one client does not wait for the others, and neither does an urgent request.
 func TestACrowdedCoordinatorKeepsTheDeadlines(t *testing.T) {
 	t.Run("direct", func(t *testing.T) { crowdedCoordinator(t, false) })
 	t.Run("forwarded", func(t *testing.T) { crowdedCoordinator(t, true) })
@@ -46,7 +47,18 @@ func crowdedCoordinator(t *testing.T, forwarded bool) {
 	}
 	calls := slices.Concat(w.flood(leader, "a", each), w.flood(others[0], "b", each))
 	single := w.flood(others[1], "c", 1)[0]
-	w.answered(time.Minute, append(calls, single)...)
+	var urgent []*sim.Call
+	for _, n := range []*sim.Machine{leader, others[0]} {
+		r := &request.Request{Urgent: true, Commands: []request.Command{line("MSET", "u", "1", "v", "1")}}
+		pipeline.AimAtCoordinator(r, n.Core().Slots())
+		urgent = append(urgent, n.Submit(r))
+	}
+	w.answered(time.Minute, slices.Concat(calls, urgent, []*sim.Call{single})...)
+	for i, c := range urgent {
+		if !c.OK() || c.Took > 600*time.Millisecond {
+			t.Errorf("urgent MSET %d: %q after %v", i, w.reply(c), c.Took)
+		}
+	}
 	if !single.OK() || single.Took > time.Second {
 		t.Errorf("the single MSET: %q after %v", w.reply(single), single.Took)
 	}

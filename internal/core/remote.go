@@ -142,7 +142,7 @@ func (c *Core) handleRequest(from ident.NodeID, m *wire.Request, fetched bool) {
 	w.commands, w.workBefore = commands, c.Work().Count()
 	r := tablet.Request{
 		Commands: commands, Waiter: w, Known: m.Known, From: from, Ticket: m.ID, Merged: w.merged, Notes: &w.notes, Fetched: true,
-		ID: statemachine.RequestID{Node: asker, Boot: m.Boot, Number: m.Number, Low: m.Low}, Copies: m.Copies, First: m.First,
+		ID: statemachine.RequestID{Node: asker, Boot: m.Boot, Number: m.Number, Low: m.Low}, Copies: m.Copies, First: m.First, Urgent: m.Urgent,
 	}
 	if m.Left > 0 {
 		r.Deadline = c.now.Mono + m.Left

@@ -17,6 +17,7 @@ var (
 	UserLimits      = define(eight, "`quord users limit` bounds the connections and the work of a user.")
 	MissingKeys     = define(eight, "`quord restore --missing-only` stores a key only if it is absent.")
 	DryRuns         = define(eight, "The leader answers a write that changes nothing like a read, without a log entry.")
+	UrgentRequests  = define(eight, "The rest of a pipeline that has waited long passes the queue of the coordinator, also from another node.")
 )
 
 // The rules of format 7.

@@ -45,6 +45,7 @@ func someMessages() []Message {
 		&Response{ID: 298, Outcome: request.Done, Applied: 1000, Replies: []byte("replies"), Time: 1_700_000_000_000},
 		&NodeStatus{Version: "v", Hints: Hints{Own: 300, Copies: 2}, Rejected: Rejected{Kept: 5, Lost: 1}, Transactions: Transactions{Independent: 7, Unordered: 9, Parallel: 8}, Growth: Growth{Pipelined: 400}},
 		&NodeStatus{Version: "v", Growth: Growth{DiskUsed: 51, Need: 2, Veto: 1, Tablet: 8192, Families: []Family{{Prefix: "bull:mail:", Rate: 300, All: 900, Tied: true}, {Prefix: "queue", Rate: 10}}}},
+		&Request{ID: 307, Known: request.Known{Coordinated: true}, Write: true, Urgent: true, Left: time.Second, Boot: 2, Number: 9, Low: 8, Commands: []byte("commands")},
 		&Request{ID: 306, Tablet: 7, Write: true, First: true, Copies: 2, Boot: 2, Number: 9, Low: 8, Commands: []byte("commands")},
 		&Response{ID: 306, Outcome: request.Done, Applied: 1000, Replies: []byte("replies"), Dry: true},
 		&Response{ID: 307, Outcome: request.Done, Applied: 1000, Replies: []byte("replies"), Lookups: Lookups{Missed: 1}, Time: 5, Dry: true},

@@ -88,6 +88,8 @@ type Request struct {
 	Boot, Number, Low uint64
 	// First allows a dry run of a write (package dryrun). It must be false before format 8.
 	First bool
+	// Urgent is that of a request.Request to the coordinator, which is never First. It must be false before format 8.
+	Urgent bool
 	// Quorum asks any replica to execute a read at the level request.Quorum, with answers of Replicas of them (0: a majority).
 	Quorum   bool
 	Replicas uint8
@@ -107,7 +109,8 @@ const (
 	flagCoordinated
 	flagLeft
 
-	flagFirst = flagQuorum // for a write
+	flagFirst  = flagQuorum // for a write to a tablet
+	flagUrgent = flagQuorum // for the coordinator
 )
 
 // Response answers a Request. Leader is the leader that the answering node knows; with request.Done, zero means that
@@ -357,6 +360,9 @@ func (m *Request) append(b []byte) []byte {
 	if m.First {
 		flags |= flagFirst
 	}
+	if m.Urgent {
+		flags |= flagUrgent
+	}
 	if m.Copies > 0 {
 		flags |= flagCopies
 	}
@@ -571,7 +577,8 @@ func decode(kind Kind, body []byte) (any, error) {
 		if flags&flagForwarded != 0 {
 			q.ForwardedFor = decodeNode(&r)
 		}
-		q.First = q.Write && flags&flagFirst != 0
+		q.First = q.Write && !q.Known.Coordinated && flags&flagFirst != 0
+		q.Urgent = q.Write && q.Known.Coordinated && flags&flagUrgent != 0
 		if q.Quorum = !q.Write && flags&flagQuorum != 0; q.Quorum {
 			q.Replicas = r.Byte()
 		}

@@ -53,6 +53,8 @@ type Request struct {
 	// Coordinated is set for a request to the coordinator of transactions (package coordinator), which needs format 2. It is a Write to
 	// tablet 0 with AnyLayout. Its commands may read or write any keys, and it never ends with Moved.
 	Coordinated bool
+	// Urgent is set for a write whose pipeline has waited long already. It passes the other writes that wait at its node or at the coordinator.
+	Urgent bool
 	// Spread is set for reads of keys in any tablets (package spread), which need format 6. After any failure they are divided by tablets.
 	Spread bool
 	// GiveUp, if not 0, ends the request with NoLeader after this time without a leader, unless it is a write that may have been executed.

@@ -29,6 +29,8 @@ type Request struct {
 	seed uint64
 	// Deadline is when the node of the client stops waiting, on this node's clock, or 0 if that is unknown. Only the coordinator heeds it.
 	Deadline time.Duration
+	// Urgent is that of the request.Request. Only the coordinator heeds it.
+	Urgent bool
 	// Held is not nil if the write has already waited for a transaction. Commands is then a copy.
 	Held *Hold
 	// Publishing goes into the entry of a write.

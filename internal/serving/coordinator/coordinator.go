@@ -97,6 +97,7 @@ type pending struct {
 	// problem is an error that replaces the evaluation of the first command, or empty.
 	problem string
 	moves   bool // it moves keys
+	urgent  bool // that of its tablet.Request
 	// divisible is set while the tablets may evaluate it.
 	divisible bool
 	// ahead is the number of earlier requests of its node in the queue; see takeTurns.
@@ -125,7 +126,7 @@ func (c *Coordinator) Take(g *tablet.Group, r *tablet.Request) request.Outcome {
 	if c.group == nil {
 		c.group, c.term, c.serial = g, g.Term(), g.Term()<<32 // mostly above all serial numbers of earlier terms
 	}
-	p := &pending{id: r.ID, copies: r.Copies, waiter: r.Waiter, since: c.node.Now, deadline: r.Deadline, toldAt: c.node.Now}
+	p := &pending{id: r.ID, copies: r.Copies, waiter: r.Waiter, since: c.node.Now, deadline: r.Deadline, urgent: r.Urgent, toldAt: c.node.Now}
 	if first := c.requests[p.key()]; first != nil {
 		first.waiter = r.Waiter // the earlier attempt has given up
 		return request.Accepted
@@ -146,7 +147,8 @@ func (c *Coordinator) Take(g *tablet.Group, r *tablet.Request) request.Outcome {
 	}
 	p.commands, p.bytes = request.Clone(r.Commands)
 	p.divisible = txn.Divisible(p.commands)
-	c.requests[p.key()], c.queue = p, append(c.queue, p)
+	c.requests[p.key()] = p
+	c.enqueue(p)
 	c.bytes += p.bytes
 	c.work = true
 	return request.Accepted

@@ -19,6 +19,9 @@ const (
 	maxQueued = 3 * time.Second
 	// batchTrips is the number of round trips by which both grow: those of a batch with several fetches.
 	batchTrips = 8
+	// neededBatches is how many slow batches must fit before the deadline of a request that begins: two for itself, and the others for
+	// the urgent rest of its pipeline.
+	neededBatches = 6
 	// commitTime and commitTrips are what a request needs once its batch is prepared: for the commit, and the ways from and to its node.
 	commitTime, commitTrips = 200 * time.Millisecond, 3
 )
@@ -27,6 +30,17 @@ const (
 type Patient interface {
 	// MovedUp reports such progress. It must not call the coordinator.
 	MovedUp()
+}
+
+// enqueue puts a request at the end of the queue, or an urgent one behind the first urgent ones.
+func (c *Coordinator) enqueue(p *pending) {
+	if p.urgent {
+		if at := slices.IndexFunc(c.queue, func(p *pending) bool { return !p.urgent }); at >= 0 {
+			c.queue = slices.Insert(c.queue, at, p)
+			return
+		}
+	}
+	c.queue = append(c.queue, p)
 }
 
 // patientOf returns the waiter of a request that is told of progress, or nil.
@@ -77,7 +91,7 @@ func (p *pace) slow(now time.Duration) time.Duration { return min(p[0].at(now), 
 // timeNeeded returns how long before its deadline a request has to begin. Under overload all requests begin at that last moment, so too
 // short a time would make all their outcomes uncertain.
 func (c *Coordinator) timeNeeded() time.Duration {
-	return min(2*c.pace.slow(c.node.Now)+c.node.Links.Wait(commitTime, commitTrips), c.timeout/2)
+	return min(neededBatches*c.pace.slow(c.node.Now)+c.node.Links.Wait(commitTime, commitTrips), c.timeout/2)
 }
 
 // attendQueue tells the queued requests of progress, and refuses those that have waited too long.

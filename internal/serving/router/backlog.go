@@ -28,7 +28,7 @@ const (
 
 // backlog holds the writes to one tablet that have not begun.
 type backlog struct {
-	writes     []queuedWrite // oldest first
+	writes     []queuedWrite // oldest first, but see add
 	returned   []queuedWrite // parts of merged writes that were not executed; they precede the others
 	bytes      int           // weight of the writes that have left the backlog and not ended
 	progressAt time.Duration // when a write has last ended with replies
@@ -56,8 +56,19 @@ func (r *Router) EnqueueSince(req *request.Request, since time.Duration) {
 	}
 	t, size := r.routes[req.Tablet], encodedSize(req.Commands)
 	alone := !mergeable(req, size) || r.delays(req) || req.Coordinated && !r.tablets.Format().Has(format.DividedBatches) // see notExecuted
-	t.backlog.writes = append(t.backlog.writes, queuedWrite{req: req, since: since, spent: r.now - since, size: size, alone: alone})
+	t.backlog.add(queuedWrite{req: req, since: since, spent: r.now - since, size: size, alone: alone})
 	r.noteQueued(t)
+}
+
+// add puts a write at the end, or an urgent one behind the first urgent ones.
+func (b *backlog) add(w queuedWrite) {
+	if w.req.Urgent {
+		if at := slices.IndexFunc(b.writes, func(w queuedWrite) bool { return !w.req.Urgent }); at >= 0 {
+			b.writes = slices.Insert(b.writes, at, w)
+			return
+		}
+	}
+	b.writes = append(b.writes, w)
 }
 
 func (r *Router) noteQueued(t *route) {

@@ -84,7 +84,7 @@ func (r *Router) forward(from ident.NodeID, m *wire.Request, leader ident.NodeID
 	// Forward is not set, so the request is not forwarded again.
 	r.out.Add(leader, false, &wire.Request{
 		ID: f.id, Tablet: m.Tablet, Known: m.Known, Write: m.Write, ForwardedFor: from, Copies: m.Copies, Yields: m.Yields,
-		Boot: m.Boot, Number: m.Number, Low: m.Low, Left: m.Left, Commands: m.Commands, First: m.First,
+		Boot: m.Boot, Number: m.Number, Low: m.Low, Left: m.Left, Commands: m.Commands, First: m.First, Urgent: m.Urgent,
 	})
 }
 

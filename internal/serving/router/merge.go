@@ -58,7 +58,7 @@ func sharers(writes []queuedWrite) int {
 			otherKind = cmp.Or(otherKind, w.req)
 			like = otherKind
 		}
-		if w.alone || w.req.Known() != like.Known() || w.req.GiveUp != like.GiveUp ||
+		if w.alone || w.req.Known() != like.Known() || w.req.GiveUp != like.GiveUp || w.req.Urgent != first.req.Urgent ||
 			commands > maxMergedCommands || size > maxMergedBytes || (w.since-first.since).Abs() > maxMergedSpan {
 			break
 		}
@@ -84,7 +84,7 @@ func (r *Router) merge(t *route, parts []queuedWrite) *request.Request {
 	first := parts[0].req
 	m.Request = request.Request{
 		Tablet: first.Tablet, TabletEnd: first.TabletEnd, Layout: first.Layout, Write: true, GiveUp: first.GiveUp,
-		Coordinated: first.Coordinated, Owner: m, Commands: m.Commands[:0], Used: m.Used[:0],
+		Coordinated: first.Coordinated, Urgent: first.Urgent, Owner: m, Commands: m.Commands[:0], Used: m.Used[:0],
 	}
 	m.route, m.parts = t, append(m.parts[:0], parts...)
 	for i := range parts {

@@ -1,6 +1,7 @@
 package router
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -133,7 +134,7 @@ func (n *node) lock(locked string) {
 }
 
 func (n *node) Held(uint32) KeyFilter { return n.held }
-func (n *node) Format() format.Number { return format.Newest }
+func (n *node) Format() format.Number { return cmp.Or(n.older, format.Newest) }
 
 // A request that the coordinator has recorded as not executed needs a new number. A late copy of that result must not repeat it again.
 func TestARequestThatWasNotExecutedGetsANewNumber(t *testing.T) {

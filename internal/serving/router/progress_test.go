@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/cluster/wire"
 	"github.com/quorddb/quord/internal/redis/request"
 	"github.com/quorddb/quord/internal/replica/txn"
@@ -47,6 +48,26 @@ func TestTheTimeInTheBacklogCountsForTheCoordinator(t *testing.T) {
 	for _, cl := range clients[3:] {
 		if cl.outcome() != request.Busy || cl.Deadline != n.now || !strings.HasSuffix(cl.Failure.Message, "nothing was applied within 3s") {
 			t.Errorf("an overdue write ends with %v, and the deadline %v", cl.Failure, cl.Deadline)
+		}
+	}
+}
+
+// Urgent writes keep their order, and pass no urgency to others. Only a coordinator of format 8 is told of it.
+func TestUrgentWritesPassTheBacklog(t *testing.T) {
+	for _, f := range []format.Number{format.UrgentRequests.Since - 1, format.UrgentRequests.Since} {
+		n := newFollower(t)
+		n.older = f
+		urgent := func(r *request.Request) { coordinated(r); r.Urgent = true }
+		n.enqueue(coordinated, "a")
+		n.enqueue(urgent, "b")
+		n.enqueue(coordinated, "c")
+		n.enqueue(urgent, "d")
+		sent, keys := n.admitted()
+		if keys != "b d|a c" {
+			t.Fatalf("format %d: the requests are %q", f, keys)
+		}
+		if sent[0].Urgent != f.Has(format.UrgentRequests) || sent[1].Urgent || sent[0].First || sent[1].First {
+			t.Errorf("format %d: the requests are %+v and %+v", f, sent[0], sent[1])
 		}
 	}
 }

@@ -156,7 +156,7 @@ func (r *Router) serveHere(q *pendingRequest) request.Outcome {
 func (r *Router) attemptHere(q *pendingRequest) tablet.Request {
 	return tablet.Request{
 		Commands: q.req.Commands, Waiter: q, Known: q.req.Known(), From: r.cfg.Self, ID: r.requestID(q), Copies: q.req.Copies, Deadline: q.deadline,
-		First: q.first(),
+		First: q.first(), Urgent: q.req.Urgent,
 	}
 }
 
@@ -178,7 +178,7 @@ func (r *Router) send(q *pendingRequest, to ident.NodeID) {
 	r.out.Add(to, false, &wire.Request{
 		ID: q.id, Tablet: q.route.tablet, Known: q.req.Known(), Write: q.req.Write, Forward: q.forward, Copies: q.req.Copies, Yields: q.yields(),
 		Boot: id.Boot, Number: id.Number, Low: id.Low, Quorum: q.quorum, Replicas: q.req.Level.Replicas, Left: r.timeLeft(q), Commands: q.encoded,
-		First: q.first() && r.tablets.Format().Has(format.DryRuns),
+		First: q.first() && r.tablets.Format().Has(format.DryRuns), Urgent: q.req.Urgent && q.req.Coordinated && r.tablets.Format().Has(format.UrgentRequests),
 	})
 }
 

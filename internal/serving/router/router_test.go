@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/slot"
 	"github.com/quorddb/quord/internal/cluster/wire"
@@ -19,7 +20,8 @@ var self, a, b, c = ident.NodeID{0xff}, ident.NodeID{1}, ident.NodeID{2}, ident.
 
 // node is a node around a router. All members are connected unless they are in down.
 type node struct {
-	held KeyFilter
+	older format.Number // the format of the cluster, unless it is the newest
+	held  KeyFilter
 	*Router
 	t       *testing.T
 	out     *wire.Outbox
