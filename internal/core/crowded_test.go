@@ -48,10 +48,11 @@ func crowdedCoordinator(t *testing.T, forwarded bool) {
 	calls := slices.Concat(w.flood(leader, "a", each), w.flood(others[0], "b", each))
 	single := w.flood(others[1], "c", 1)[0]
 	var urgent []*sim.Call
-	for _, n := range []*sim.Machine{leader, others[0]} {
+	for _, n := range append(slices.Repeat(others[:1], 30), leader) {
 		r := &request.Request{Urgent: true, Commands: []request.Command{line("MSET", "u", "1", "v", "1")}}
 		pipeline.AimAtCoordinator(r, n.Core().Slots())
 		urgent = append(urgent, n.Submit(r))
+		w.run(time.Millisecond)
 	}
 	w.answered(time.Minute, slices.Concat(calls, urgent, []*sim.Call{single})...)
 	for i, c := range urgent {

@@ -9,7 +9,7 @@
 //
 //	Raft                tablet, then a Raft message (package tablet)
 //	Request             id, tablet, the slot after its last one, flags (1 byte; bit 0: write, bit 1: forward it, bit 2:
-//	                    forwarded, bit 3: quorum read or, since format 8, a write that may have a dry run or, with bit 6, is urgent,
+//	                    forwarded, bit 3: a quorum read; since format 8 also a write that may have a dry run, or an urgent request to the coordinator,
 //	                    bit 4: a write that needs a number of replicas, bit 5: it
 //	                    yields, bit 6: for the coordinator, bit 7, since format 7: it tells its time), the node that the request comes from (16 bytes) if forwarded, the number of replicas that answer a quorum read
 //	                    (1 byte), the number that the write needs (1 byte), the milliseconds that are left of its timeout, boot, number, low, then commands (package

@@ -88,7 +88,7 @@ type Request struct {
 	Boot, Number, Low uint64
 	// First allows a dry run of a write (package dryrun). It must be false before format 8.
 	First bool
-	// Urgent is that of a request.Request to the coordinator, which is never First. It must be false before format 8.
+	// Urgent lets a request pass the queue of the coordinator. Such requests are never First. It must be false before format 8.
 	Urgent bool
 	// Quorum asks any replica to execute a read at the level request.Quorum, with answers of Replicas of them (0: a majority).
 	Quorum   bool

@@ -8,12 +8,12 @@ import (
 
 // A pipeline takes several requests if it is long, or if it arrives in pieces. At a crowded coordinator each would wait in the whole queue.
 // No request would time out, but go-redis would, and then send the applied commands again. So after one long wait, the writes that the
-// client has sent meanwhile pass the queue. A bulk load has this head start only once, because its input never ends.
+// client has sent meanwhile pass the queue. It gets no further head start until all its input is executed, so a bulk load gains little.
 
 const (
-	// longWait is the time of a request to the coordinator that earns a head start.
+	// longWait is how long a request to the coordinator must take to earn a head start.
 	longWait = 500 * time.Millisecond
-	// urgentWaves is how many waves of writes a head start lasts. That is enough for 10,000 short commands.
+	// urgentWaves is how many waves of writes a head start lasts. That is mostly enough for 8,000 short commands on one key each.
 	urgentWaves = 4
 )
 
@@ -40,7 +40,7 @@ func (h *headStart) ended(wave []*request.Request, begun time.Time) {
 	}
 }
 
-// endHeadStart precedes the last replies of a batch, so that it sees no commands which the client sends after these.
+// endHeadStart runs before the last replies are flushed, so that the client's next pipeline is not taken for the rest of this one.
 func (c *session) endHeadStart() {
 	if c.headStart.earned && !c.moreBuffered() && c.input.Waiting() == 0 {
 		c.headStart = headStart{}

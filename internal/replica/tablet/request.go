@@ -29,7 +29,7 @@ type Request struct {
 	seed uint64
 	// Deadline is when the node of the client stops waiting, on this node's clock, or 0 if that is unknown. Only the coordinator heeds it.
 	Deadline time.Duration
-	// Urgent is that of the request.Request. Only the coordinator heeds it.
+	// Urgent lets a request pass the queue of the coordinator; see request.Request.Urgent.
 	Urgent bool
 	// Held is not nil if the write has already waited for a transaction. Commands is then a copy.
 	Held *Hold

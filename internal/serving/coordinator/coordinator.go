@@ -97,10 +97,10 @@ type pending struct {
 	// problem is an error that replaces the evaluation of the first command, or empty.
 	problem string
 	moves   bool // it moves keys
-	urgent  bool // that of its tablet.Request
+	urgent  bool // see request.Request.Urgent
 	// divisible is set while the tablets may evaluate it.
 	divisible bool
-	// ahead is the number of earlier requests of its node in the queue; see takeTurns.
+	// ahead is the number of earlier requests of its node in the queue, or -1 if it is urgent; see takeTurns.
 	ahead int
 }
 

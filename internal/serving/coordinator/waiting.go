@@ -32,7 +32,7 @@ type Patient interface {
 	MovedUp()
 }
 
-// enqueue puts a request at the end of the queue, or an urgent one behind the first urgent ones.
+// enqueue puts a request at the end of the queue, or an urgent one before the first one that is not urgent.
 func (c *Coordinator) enqueue(p *pending) {
 	if p.urgent {
 		if at := slices.IndexFunc(c.queue, func(p *pending) bool { return !p.urgent }); at >= 0 {
@@ -121,14 +121,18 @@ func (c *Coordinator) attendQueue() {
 
 // takeTurns orders a long queue so that the nodes are served in turn, and the requests of each in their order. Otherwise one request
 // of a calm node would wait for all others, and soon hold up that node's writes to tablet 0, which share its sequence numbers.
+// Urgent requests stay in front.
 func (c *Coordinator) takeTurns() {
 	if !c.crowded {
 		return
 	}
 	queued := map[ident.NodeID]int{}
 	for _, p := range c.queue {
-		p.ahead = queued[p.id.Node]
-		queued[p.id.Node]++
+		p.ahead = -1
+		if !p.urgent {
+			p.ahead = queued[p.id.Node]
+			queued[p.id.Node]++
+		}
 	}
 	slices.SortStableFunc(c.queue, func(p, q *pending) int { return p.ahead - q.ahead })
 	c.crowded = false

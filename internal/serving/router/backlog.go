@@ -28,8 +28,8 @@ const (
 
 // backlog holds the writes to one tablet that have not begun.
 type backlog struct {
-	writes     []queuedWrite // oldest first, but see add
-	returned   []queuedWrite // parts of merged writes that were not executed; they precede the others
+	writes     []queuedWrite // oldest first
+	returned   []queuedWrite // parts of merged writes that were not executed, and urgent writes; they precede the others
 	bytes      int           // weight of the writes that have left the backlog and not ended
 	progressAt time.Duration // when a write has last ended with replies
 	apartUntil time.Duration // no writes are merged before, because the leader has refused a merged one
@@ -56,19 +56,12 @@ func (r *Router) EnqueueSince(req *request.Request, since time.Duration) {
 	}
 	t, size := r.routes[req.Tablet], encodedSize(req.Commands)
 	alone := !mergeable(req, size) || r.delays(req) || req.Coordinated && !r.tablets.Format().Has(format.DividedBatches) // see notExecuted
-	t.backlog.add(queuedWrite{req: req, since: since, spent: r.now - since, size: size, alone: alone})
-	r.noteQueued(t)
-}
-
-// add puts a write at the end, or an urgent one behind the first urgent ones.
-func (b *backlog) add(w queuedWrite) {
-	if w.req.Urgent {
-		if at := slices.IndexFunc(b.writes, func(w queuedWrite) bool { return !w.req.Urgent }); at >= 0 {
-			b.writes = slices.Insert(b.writes, at, w)
-			return
-		}
+	list := &t.backlog.writes
+	if req.Urgent {
+		list = &t.backlog.returned
 	}
-	b.writes = append(b.writes, w)
+	*list = append(*list, queuedWrite{req: req, since: since, spent: r.now - since, size: size, alone: alone})
+	r.noteQueued(t)
 }
 
 func (r *Router) noteQueued(t *route) {
@@ -105,7 +98,11 @@ func (r *Router) Admit(own bool) {
 
 func (r *Router) admit(t *route) {
 	b := &t.backlog
-	b.writes, b.returned = slices.Insert(b.writes, 0, b.returned...), nil
+	urgent := 0 // those that an earlier call had no room for stay in front
+	for urgent < len(b.writes) && b.writes[urgent].req.Urgent {
+		urgent++
+	}
+	b.writes, b.returned = slices.Insert(b.writes, urgent, b.returned...), nil
 	taken, apart := 0, r.now < b.apartUntil
 	held := r.tablets.Held(t.tablet)
 	for taken < len(b.writes) && t.admits() {
