@@ -2,13 +2,13 @@ package server
 
 import (
 	"fmt"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
 
-	"github.com/quorddb/quord/internal/base/short"
 	"github.com/quorddb/quord/internal/redis/resp"
 )
 
@@ -257,7 +257,7 @@ func TestSubscriptionsBeginAndEndExactly(t *testing.T) {
 // those that do not.
 func TestManySubscribersGetAllMessages(t *testing.T) {
 	// All messages have 1.4 MB. On a busy machine, a courier may pause while they are published.
-	s := newTestServer(t, Config{MaxPushed: short.Choose(1<<20, 2<<20)}, newFakeNode(t, 16))
+	s := newTestServer(t, Config{MaxPushed: 2 << 20}, newFakeNode(t, 16))
 	const subscribers, publishers, messages = 60, 4, 150
 	text := strings.Repeat("x", 3000)
 	stuck := s.dial()
@@ -305,6 +305,41 @@ func TestManySubscribersGetAllMessages(t *testing.T) {
 		})
 	}
 	all.Wait()
+}
+
+// A subscriber must not lose its connection because the couriers are behind.
+func TestPublishersWaitForTheCouriers(t *testing.T) {
+	s := newTestServer(t, Config{MaxPushed: 2 * crowdedQueue}, newFakeNode(t, 16))
+	c, p, k := s.dial(), s.dial(), &s.couriers
+	c.asks("SUBSCRIBE a", `*["subscribe" "a" (integer) 1]`)
+	idle := runtime.GOMAXPROCS(0)
+	k.mu.Lock()
+	k.running += idle // no courier starts
+	k.mu.Unlock()
+	text := strings.Repeat("x", crowdedQueue*2/3)
+	p.want("(integer) 1", "PUBLISH", "a", text)
+	p.send(resp.AppendCommand(nil, "PUBLISH", "a", text))
+	resume := sync.OnceFunc(func() {
+		k.mu.Lock()
+		k.running -= idle
+		k.mu.Unlock()
+		k.add()
+	})
+	defer resume()
+	waitFor(t, func() bool {
+		k.mu.Lock()
+		defer k.mu.Unlock()
+		return k.waiting == 1
+	})
+	resume()
+	if got := p.reply(); got != "(integer) 1" {
+		t.Errorf("PUBLISH returns %s", got)
+	}
+	for range 2 {
+		if got := c.next(); got != `*["message" "a" "`+text+`"]` {
+			t.Fatalf("the message is %.100s", got)
+		}
+	}
 }
 
 // A client that begins to read late gets its messages complete and in order, although the couriers do not wait for it.
