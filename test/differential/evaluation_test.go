@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"regexp"
 	"strconv"
 	"testing"
 	"time"
@@ -160,11 +161,26 @@ func compare(t *testing.T, redis *Redis, cfg gen.Config, protocol int) {
 		}
 		view.Time = time.Now().UnixMilli()
 		got := convert(t, evaluate(view, args), protocol)
+		if refusesID(got) && !refusesID(want) { // apart from the documented sign or blank, the command must still agree
+			got = convert(t, evaluate(view, withoutSigns(args)), protocol)
+		}
 		if !gen.Same(args, want, got) {
 			t.Fatalf("command %d of seed %d differs from Redis:\n%s\nredis: %s\nquord: %s\nbefore that:\n%s",
 				i, cfg.Seed, gen.Format(args), shorten(want), shorten(got), concerning(history))
 		}
 	}
+}
+
+func refusesID(reply []byte) bool { return bytes.HasPrefix(reply, []byte("-ERR Invalid stream ID ")) }
+
+// signedNumber matches a number behind blanks or a plus sign. Redis accepts it as a stream ID, and Quord does not.
+var signedNumber = regexp.MustCompile(`^(?: +\+?|\+)(\d+)$`)
+
+func withoutSigns(args [][]byte) (digits [][]byte) {
+	for _, a := range args {
+		digits = append(digits, signedNumber.ReplaceAll(a, []byte("$1")))
+	}
+	return digits
 }
 
 // evaluate executes a command as a node does. It also supports SELECT.
