@@ -53,7 +53,7 @@ type Request struct {
 	// Coordinated is set for a request to the coordinator of transactions (package coordinator), which needs format 2. It is a Write to
 	// tablet 0 with AnyLayout. Its commands may read or write any keys, and it never ends with Moved.
 	Coordinated bool
-	// Urgent is set for a write whose pipeline has waited long already. It passes the other writes that wait at its node or at the coordinator.
+	// Urgent is set for a write after a long wait of its pipeline. It passes the other writes that wait at its node or at the coordinator.
 	Urgent bool
 	// Spread is set for reads of keys in any tablets (package spread), which need format 6. After any failure they are divided by tablets.
 	Spread bool

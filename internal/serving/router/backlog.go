@@ -98,7 +98,7 @@ func (r *Router) Admit(own bool) {
 
 func (r *Router) admit(t *route) {
 	b := &t.backlog
-	urgent := 0 // those that an earlier call had no room for stay in front
+	urgent := 0 // urgent writes that are still waiting stay in front
 	for urgent < len(b.writes) && b.writes[urgent].req.Urgent {
 		urgent++
 	}
