@@ -36,6 +36,7 @@ type Pipeline struct {
 	open     int           // requests without an end
 	stepped  time.Duration // when the latest requests were sent
 	homeless bool          // a request for the text of a script has failed
+	urgent   bool          // the writes pass the queues
 }
 
 // Plan groups commands by the tablets that the machine's node knows now. They concern database 0. SCRIPT LOAD is sent to
@@ -106,6 +107,13 @@ func (q *Pipeline) Send() {
 	q.p.post(q.step)
 }
 
+// sendDrawn is Send for the clients of drawn worlds. Every third of their pipelines is urgent, as in a session after a long wait.
+func (q *Pipeline) sendDrawn() {
+	q.p.w.pipelines++
+	q.urgent = q.p.w.pipelines%3 == 0
+	q.Send()
+}
+
 // Over reports whether the pipeline has its replies, or its process has ended.
 func (q *Pipeline) Over() bool { return q.Replies != nil || q.p.m.proc != q.p }
 
@@ -132,7 +140,9 @@ func (q *Pipeline) step() {
 				continue
 			}
 		}
-		submit = append(submit, r.Request())
+		req := r.Request()
+		req.Urgent = req.Write && q.urgent
+		submit = append(submit, req)
 	}
 	q.p.driver.Submit(submit)
 }

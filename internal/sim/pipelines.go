@@ -111,7 +111,7 @@ func (c *pipeliner) next() {
 	}
 	q := m.Plan(lines)
 	w.after(between(c.chance, 0, pipelineDelay), func() {
-		q.Send()
+		q.sendDrawn()
 		c.await(q, commands)
 	})
 }

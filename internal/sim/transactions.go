@@ -148,7 +148,7 @@ func (w *World) sendPipeline(m *Machine, commands [][]string, then func(replies 
 
 // awaitReplies is like sendPipeline for commands that are planned.
 func (w *World) awaitReplies(q *Pipeline, commands [][]string, then func(replies []string)) {
-	q.Send()
+	q.sendDrawn()
 	var await func()
 	await = func() {
 		switch p := q.p; {

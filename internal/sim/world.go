@@ -96,6 +96,7 @@ type World struct {
 	dryRuns   uint64 // Core.DryRuns of the processes that have ended
 	tickets   uint64 // of all searches
 	hosts     int    // commands on many tablets so far
+	pipelines int    // that the drawn clients have sent
 	machines  []*Machine
 	byID      map[ident.NodeID]*Machine // the machine with a node's directory
 	copies    []*Machine                // machines with a copy of another machine's directory
