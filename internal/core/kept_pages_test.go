@@ -138,6 +138,9 @@ func TestASnapshotHasTheKeptPagesOfItsMoment(t *testing.T) {
 	defer n.Disk().Close()
 	w.settled(time.Minute)
 	list := w.keepList(n)
+	for i := range 20 { // until LSET gets no dry run, whose read would replace the recipe with its page
+		w.must(n, "LSET", list, "501", fmt.Sprint(i))
+	}
 	snapshot, err := n.Core().Replica(0).Snapshot()
 	if err != nil {
 		t.Fatal(err)

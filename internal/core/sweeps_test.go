@@ -66,25 +66,26 @@ func (w *world) askFor(n *sim.Machine, command string, d, interval time.Duration
 // busyClient is the interval between the requests of a client that keeps a node from catching up.
 const busyClient = 250 * time.Microsecond
 
-// Expired keys go on time beside a busy client, behind 30,000 deleted or renewed keys for each second that they may be late.
+// Expired keys go on time beside a busy client, behind 60,000 deleted or 30,000 renewed keys for each second that they may be late.
 func TestExpiredKeysDoNotWaitBesideAClient(t *testing.T) {
-	const others, life = 60_000, 5 * time.Second
+	const life = 5 * time.Second
 	for _, c := range []struct {
+		others  int
 		renewed bool
 		command string
 		memory  int64
-	}{{false, "GET", 16 << 20}, {true, "GET", 16 << 20}, {true, "INCR", 1}} {
+	}{{120_000, false, "GET", 16 << 20}, {60_000, true, "GET", 16 << 20}, {60_000, true, "INCR", 1}} {
 		w, want := newSweepWorld(t, 1, c.memory), int64(1)
 		n := w.nodes[0]
 		n.SteadyDisk(time.Millisecond)
 		w.must(n, "SET", "counter", "0")
 		w.setMany("first", 1, life-time.Second) // its sweep makes up for the writes
-		names := w.setMany("other", others, life)
+		names := w.setMany("other", c.others, life)
 		w.setMany("expires", 30, life) // before the deletions, which would leave these keys to the search
 		dueAt := w.Now() + life
 		if c.renewed {
-			w.setMany("other", others, time.Hour)
-			want += others
+			w.setMany("other", c.others, time.Hour)
+			want += int64(c.others)
 		} else {
 			w.must(n, append([]string{"DEL"}, names...)...)
 		}
