@@ -6,6 +6,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -152,6 +153,17 @@ func TestImportsOfTeams(t *testing.T) {
 	run(0, "deleted 1 key", renamed(allValues(ctx, t, from.db), `0 "a:`, `0 "a:`), append(a, "--replace")...)
 	if got := to.db.FCall(ctx, "f", nil).Val(); got != "target" {
 		t.Errorf("the function answers %v", got)
+	}
+
+	// A dry run names a hundred keys, and counts the others.
+	for i := range 130 {
+		must(t, from.db.Set(ctx, fmt.Sprint("many:", i), "v", 0).Err())
+	}
+	many := []string{"import", "--from", from.Addr, "--match", "many:*", "--dry-run"}
+	for text, flags := range map[string][]string{"and 30 more": nil, `"differing"`: {"--json"}} {
+		if out := expect(ctx, t, to.Node, 0, text, slices.Concat(many, flags)...); strings.Count(out, "missing") != 100 {
+			t.Errorf("the dry run with %v prints:\n%s", flags, out)
+		}
 	}
 
 	// Within one cluster, an import must not choose its own copies.
