@@ -98,10 +98,23 @@ func TestLargeDocumentsAreIndexedOrCounted(t *testing.T) {
 	c.must(":1", "HSET", "small", "t", "a lighthouse")
 	c.must(":1", "HSET", "wordy", "t", distinct.String())
 	c.must("+OK", "JSON.SET", "book", "$", `{"t":"`+text+`"}`)
-	searcher.story(`
-		FT.SEARCH hashes lighthouse NOCONTENT SORTBY t => [2 small large]
-		FT.SEARCH json lighthouse NOCONTENT => [1 book]
-		FT.INFO hashes => ...num_docs 2 ...hash_indexing_failures 1 ...more than --search-memory...wordy...`)
+	// Under the race detector, these documents may take longer than a search waits for them. The first result must have them.
+	for _, search := range [][2]string{
+		{"FT.SEARCH hashes lighthouse NOCONTENT SORTBY t", "[2 small large]"},
+		{"FT.SEARCH json lighthouse NOCONTENT", "[1 book]"},
+	} {
+		eventually(t, "the search has a result", func() error {
+			got := shown(searcher.do(search[0]).String())
+			if strings.HasPrefix(got, "TRYAGAIN") {
+				return fmt.Errorf("%s: %s", search[0], got)
+			}
+			if got != search[1] {
+				t.Errorf("%s: %.500s, want %s", search[0], got, search[1])
+			}
+			return nil
+		})
+	}
+	searcher.story(`FT.INFO hashes => ...num_docs 2 ...hash_indexing_failures 1 ...more than --search-memory...wordy...`)
 	eventually(t, "the status counts the document", func() error {
 		var s admin.Search
 		if (&backend{node: m.node}).ListIndexes(t.Context(), &s); len(s.Indexes) != 2 || s.Indexes[0].Failures != 1 {
