@@ -30,6 +30,18 @@ func elapsed() time.Duration { return time.Since(started) }
 // of wrong clocks (wall_shifted.go) shifts all of them.
 func wall() time.Time { return time.Now().Add(wallShift()) }
 
+// wallAt returns the time since 1970 of an earlier moment, by the present setting of the wall clock.
+//
+// time.Now reads the wall clock and then the monotonic one. If the thread is interrupted in between, the result is too early by as long.
+// So the later of two results counts.
+func wallAt(moment time.Time) time.Duration {
+	read := func() time.Duration {
+		now := wall()
+		return time.Duration(now.UnixNano()) - now.Sub(moment)
+	}
+	return max(read(), read())
+}
+
 // syncedEvery is the interval at which the kernel is asked whether the wall clock is synchronised. An older answer is
 // harmless, because the core does not trust a clock that has just jumped.
 const syncedEvery = time.Second

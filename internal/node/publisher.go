@@ -66,10 +66,7 @@ type publisher struct {
 func newPublisher(self ident.NodeID, memory config.Size, server func() *server.Server, log *slog.Logger) *publisher {
 	hub, started := pubsub.New(self), time.Now()
 	hub.MaxQueue = max(hub.MaxQueue, int(memory/16))
-	hub.Wall = func(at time.Duration) time.Duration {
-		now := wall() // reads both clocks
-		return time.Duration(now.UnixNano()) - now.Sub(started) + at
-	}
+	hub.Wall = func(at time.Duration) time.Duration { return wallAt(started) + at }
 	return &publisher{
 		self: self, log: log, started: started, server: server, hub: hub,
 		messages: map[ident.NodeID][]pubsub.Arrival{}, questions: map[ident.NodeID][]pubsub.Asked{},
