@@ -92,7 +92,7 @@ func (a *app) restore() *cobra.Command {
 	noIndexesFlag(cmd, &noIndexes)
 	cmd.Flags().BoolVar(&r.ShiftTTL, "shift-ttl", false, "give keys the time that they had left at the backup; otherwise they expire when they would have")
 	cmd.Flags().BoolVar(&r.Users, "users", false, "store the users of the backup in the place of those with the same names")
-	cmd.Flags().BoolVar(&r.keyspaces, "keyspaces", false, "with --follow: copy the keyspaces too, as other restores always do")
+	cmd.Flags().BoolVar(&r.keyspaces, "keyspaces", false, "with --follow: copy the keyspaces too, as a restore of all keys does")
 	cmd.Flags().BoolVar(&r.deleteSurplus, "delete-surplus", false, "with --follow --replace: delete the target's keys that the source lacks, within --match and --db")
 	cmd.Flags().BoolVar(&abandon, "abandon", false, "without SRC: give up the unfinished restore or standby; its keys stay")
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
