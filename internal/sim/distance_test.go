@@ -8,6 +8,16 @@ import (
 	"github.com/quorddb/quord/internal/base/short"
 )
 
+// At a round trip of a second, this world removes a node two seconds after the ring has become whole, while its lists still skip members.
+func TestADeathInAYoungFarRingIsNoViolation(t *testing.T) {
+	res := newRun(t, Options{
+		Config: Config{Seed: 977984231, Quiet: true}.Apart(sec, false), Nodes: 4, Transactors: 2, Mix: newMix(t, "swarm"), Length: time.Minute,
+	})
+	if len(res.Violations) > 0 || res.Faults["remove"] == 0 {
+		t.Errorf("violations: %v\nfaults: %v", res.Violations, res.Faults)
+	}
+}
+
 // Clusters whose nodes are far apart survive the same faults as those in one room.
 func TestFarWorlds(t *testing.T) {
 	trips := []time.Duration{150 * ms, sec, ms, 30 * ms, 300 * ms}

@@ -18,6 +18,7 @@ type ringWatch struct {
 	checks  int           // number of successful checks
 	trouble time.Duration // when a live node could last be taken for dead
 	death   time.Duration // when a process last ended, or a node last changed its tokens
+	resumed time.Duration // when the checks last began
 	places  map[*Process]ring.ID
 }
 
@@ -46,7 +47,7 @@ func (j *ringWatch) died() {
 		return
 	}
 	j.moved()
-	alone := j.w.now >= j.death+repairTime
+	alone := j.w.now >= max(j.death+repairTime, j.resumed)+j.listsLag()
 	j.death = j.w.now
 	if !j.assumed {
 		return
@@ -64,6 +65,20 @@ func (j *ringWatch) died() {
 // repairTime is the time after a failure, or an apparent one, until all successor lists are complete again: some rounds
 // of stabilization.
 const repairTime = 5 * time.Second
+
+// listsLag is the further time that the successor lists of distant nodes need, also after all first successors are right. A new entry
+// moves back by one token in each round, and a round takes a round trip.
+func (j *ringWatch) listsLag() (lag time.Duration) {
+	const rounds = 40
+	if paths := j.w.cfg.Paths; paths != nil {
+		for a := range j.w.machines {
+			for b := range a {
+				lag = max(lag, rounds*paths(a, b).RoundTrip)
+			}
+		}
+	}
+	return lag
+}
 
 // mostOutside reports whether most nodes are outside the ring. Such nodes may create a new ring together (ring.Revive),
 // so that two rings exist for a while.
@@ -116,6 +131,7 @@ func (j *ringWatch) look() {
 		return
 	}
 	members, _ := j.chains()
+	j.resumed = j.w.now
 	j.assumed = j.w.now >= j.trouble+repairTime && len(members) > 0 && j.broken() == "" && j.w.ringApart(members) == ""
 }
 
