@@ -44,9 +44,5 @@ func countReceivers(c *Core, g *tablet.Group, commands []request.Command) (state
 	if !g.Format().Has(format.CountedReceivers) {
 		return nil, command.AllCounted
 	}
-	receivers, counted := c.notices.Audience.Count(commands, func(read func(eval.View)) { tablet.ReadPrograms(g, c.now.Mono, read) })
-	if !g.Format().Has(format.CountedMessages) {
-		counted = command.AllCounted
-	}
-	return receivers, counted
+	return c.notices.Audience.Count(g.Format(), commands, func(read func(eval.View)) { tablet.ReadPrograms(g, c.now.Mono, read) })
 }

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/peer"
 	"github.com/quorddb/quord/internal/cluster/pubsub"
@@ -271,8 +272,13 @@ func (p *publisher) EarlierChanges() []pubsub.Mark {
 	return append(announced, p.hub.Marks()...)
 }
 
-// setMembers sets the members of the cluster.
-func (p *publisher) setMembers(ids []ident.NodeID) { p.do(func(h *pubsub.Hub) { h.Members(ids) }) }
+// setMembers sets the members of the cluster, and its format.
+func (p *publisher) setMembers(ids []ident.NodeID, f format.Number) {
+	p.do(func(h *pubsub.Hub) {
+		h.Format(f)
+		h.Members(ids)
+	})
+}
 
 // stop ends all waits, and waits for the goroutines.
 func (p *publisher) stop() {

@@ -3,6 +3,7 @@ package sim
 import (
 	"time"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/serving/notices"
@@ -56,6 +57,7 @@ func (p *Process) publishing(event func(h *pubsub.Hub)) {
 		for _, m := range reg.Members() {
 			ids = append(ids, m.ID)
 		}
+		x.hub.Format(format.Number(reg.Settings().Format))
 		x.hub.Members(ids)
 	}
 	event(x.hub)

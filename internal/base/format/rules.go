@@ -11,6 +11,7 @@ var (
 	RisingTimes     = define(eight, "TIME has microseconds in scripts and transactions, and they rise from one that writes a key to the next.")
 	LoadedScripts   = define(eight, "The scripts of EVAL never push out one of SCRIPT LOAD.")
 	CountedMessages = define(eight, "A script that uses the result of PUBLISH to a computed channel gets the number of subscribers.")
+	ShardHashes     = define(eight, "PUBLISH in a script does not count the subscribers of a shard channel with a similar name, nor SPUBLISH those of a channel.")
 	MatchedScans    = define(eight, "KEYS, SCAN and RANDOMKEY in a script or a transaction read only the values that they need, so long values do not count as their work.")
 	ListsFromTheEnd = define(eight, "LREM with a negative count and LPOS with a negative RANK search a long list from its end.")
 	BuiltStreams    = define(eight, "RESTORE of a stream builds whole pages, and counts less work.")

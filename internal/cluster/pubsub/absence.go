@@ -119,7 +119,7 @@ func (h *Hub) resume(p *peer) {
 		switch {
 		case m.number > 0 && m.number <= p.greeting.accepted:
 			continue
-		case !p.wants(message.hash(), message.Patterns):
+		case !p.mayWant(message.Kind, message.hash(), message.Patterns):
 			continue
 		case message.Stamp != nil:
 			message.Stamp.Again, message.Stamp.Age = true, message.Stamp.Age+h.now-m.at

@@ -1,6 +1,10 @@
 package pubsub
 
-import "fmt"
+import (
+	"fmt"
+	"maps"
+	"slices"
+)
 
 const (
 	// maxChannels and maxPatternBytes bound the announcements of one node, so that they fit into a frame: the number of
@@ -16,6 +20,9 @@ type announced struct {
 	channels set[uint64]
 	patterns set[string]
 	bytes    int // length of all patterns
+	// Until format.ShardHashes, a shard channel is also announced by its old hash. old counts these subscriptions, by that hash.
+	old       map[uint64]uint32
+	newFormat bool
 	// number counts the changes, and log holds the latest ones.
 	number uint64
 	log    []change
@@ -43,7 +50,7 @@ type change struct {
 }
 
 func newAnnounced() announced {
-	return announced{channels: newSet[uint64](), patterns: newSet[string]()}
+	return announced{channels: newSet[uint64](), patterns: newSet[string](), old: map[uint64]uint32{}}
 }
 
 func newSet[K comparable]() set[K] { return set[K]{entries: map[K]announcement{}} }
@@ -92,7 +99,16 @@ func (a *announced) add(t Topic) uint64 {
 		})
 	}
 	h := t.hash()
-	return a.channels.add(h, func() uint64 { return a.record(change{added: true, hash: h}) })
+	since := a.addChannel(h)
+	if old := t.Kind.oldHash(h); old != h && !a.newFormat {
+		a.old[old]++
+		since = max(since, a.addChannel(old))
+	}
+	return since
+}
+
+func (a *announced) addChannel(hash uint64) uint64 {
+	return a.channels.add(hash, func() uint64 { return a.record(change{added: true, hash: hash}) })
 }
 
 // remove removes a subscription that was added.
@@ -104,15 +120,41 @@ func (a *announced) remove(t Topic) {
 		}
 		return
 	}
-	if h := t.hash(); a.channels.remove(h) {
-		a.record(change{hash: h})
+	h := t.hash()
+	a.removeChannel(h)
+	if old := t.Kind.oldHash(h); old != h && a.old[old] > 0 {
+		if a.old[old]--; a.old[old] == 0 {
+			delete(a.old, old)
+		}
+		a.removeChannel(old)
 	}
+}
+
+func (a *announced) removeChannel(hash uint64) {
+	if a.channels.remove(hash) {
+		a.record(change{hash: hash})
+	}
+}
+
+// dropOld ends the announcements by old hashes.
+func (a *announced) dropOld() {
+	for _, hash := range slices.Sorted(maps.Keys(a.old)) {
+		for range a.old[hash] {
+			a.removeChannel(hash)
+		}
+	}
+	clear(a.old)
+}
+
+// clients returns the number of subscriptions to a channel.
+func (a *announced) clients(hash uint64) int {
+	return int(a.channels.entries[hash].clients - a.old[hash])
 }
 
 // full returns an error if a topic cannot be added.
 func (a *announced) full(t Topic) error {
 	switch {
-	case t.Kind != Pattern && len(a.channels.list) >= maxChannels:
+	case t.Kind != Pattern && len(a.channels.list) >= maxChannels, t.Kind == Shard && !a.newFormat && len(a.channels.list)+2 > maxChannels:
 		return fmt.Errorf("the clients of this node have subscribed to %d channels, the most that it can announce to others", maxChannels)
 	case t.Kind == Pattern && a.bytes+len(t.Name) > maxPatternBytes:
 		return fmt.Errorf("the patterns of this node's clients would take more than %d bytes", maxPatternBytes)

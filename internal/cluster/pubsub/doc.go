@@ -31,7 +31,8 @@
 //
 // A channel is announced as a hash of 64 bits, so 100,000 channels take 800 KB, whatever their names. If two names have
 // the same hash, a node receives a message that it has no use for. Patterns are announced as text, because the
-// publishing node matches them: once, and on the goroutine of the client that publishes.
+// publishing node matches them: once, and on the goroutine of the client that publishes. Before format 8, a shard channel is
+// announced by two hashes (topic.go).
 //
 // Each change of a node's subscriptions has a number. A new connection begins with all subscriptions at once (whole);
 // changes follow, each from one number to another. The receiver confirms each by its number. At most one is on its way

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/links"
 )
@@ -264,6 +265,15 @@ func (h *Hub) Tick() (again bool) {
 	return h.tickQuestions() || again
 }
 
+// Format tells the hub the format of the cluster. Until then, it expects nodes of format 7.
+func (h *Hub) Format(f format.Number) {
+	if h.own.newFormat = f.Has(format.ShardHashes); h.own.newFormat && len(h.own.old) > 0 {
+		h.changes++
+		h.own.dropOld()
+		h.announceAll()
+	}
+}
+
 // Subscribe announces subscriptions of this node's clients to the other nodes. It returns the number for Await, or an
 // error if there are too many; then it has announced none of them.
 func (h *Hub) Subscribe(topics []Topic) (number uint64, err error) {
@@ -307,7 +317,7 @@ func (h *Hub) Subscribed(t Topic) bool {
 		return true
 	}
 	for _, p := range h.peers {
-		if _, there := p.channels[hash]; there {
+		if p.mayWant(t.Kind, hash, nil) {
 			return true
 		}
 	}

@@ -48,6 +48,7 @@ func TestPromises(t *testing.T) {
 			"transfer":   func(t *rapid.T) { w.transfer(node.Draw(t, "from"), node.Draw(t, "to")) },
 			"deliver":    func(t *rapid.T) { w.deliver(w.nodes[node.Draw(t, "node")]) },
 			"settle":     func(*rapid.T) { w.settle() },
+			"raise":      func(t *rapid.T) { w.raise(w.nodes[node.Draw(t, "node")]) },
 			"tick":       func(*rapid.T) { w.tick() },
 			"connect":    func(t *rapid.T) { w.connect(node.Draw(t, "from"), node.Draw(t, "to")) },
 			"disconnect": func(t *rapid.T) { w.disconnect(node.Draw(t, "from"), node.Draw(t, "to")) },

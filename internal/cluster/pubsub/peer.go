@@ -92,8 +92,13 @@ func (h *Hub) forget(p *interests) {
 	*p = interests{}
 }
 
-// wants reports whether the node has a subscriber for a message.
-func (p *interests) wants(hash uint64, patterns []string) bool {
+// mayWant is like has for a node of any format.
+func (p *interests) mayWant(kind Kind, hash uint64, patterns []string) bool {
+	return p.has(hash, patterns) || kind == Shard && p.has(kind.oldHash(hash), nil)
+}
+
+// has reports whether the node has announced a hash or one of some patterns.
+func (p *interests) has(hash uint64, patterns []string) bool {
 	if _, ok := p.channels[hash]; ok {
 		return true
 	}

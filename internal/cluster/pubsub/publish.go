@@ -42,13 +42,13 @@ func (h *Hub) Publish(pub *Publication) (waits bool) {
 		return sent{body: body, published: h.now, at: h.now, changes: changes}
 	}
 	for _, a := range h.absent {
-		if !changes && a.wants(hash, pub.Patterns) {
+		if !changes && a.mayWant(pub.Kind, hash, pub.Patterns) {
 			a.keep(outgoing())
 		}
 	}
 	h.limitUnsent()
 	for _, p := range h.peers {
-		if !p.wants(hash, pub.Patterns) {
+		if !p.mayWant(pub.Kind, hash, pub.Patterns) {
 			continue
 		}
 		m := outgoing()

@@ -14,7 +14,7 @@ func (h *Hub) HasSubscribers() bool {
 func (h *Hub) Receivers(kind Kind, channel []byte, matches func(pattern, channel []byte) bool, budget *int) int {
 	m := Message{Kind: kind, Channel: channel}
 	hash := m.hash()
-	n := int(h.own.channels.entries[hash].clients)
+	n := h.own.clients(hash)
 	*budget -= len(channel) + len(h.peers)
 	for length := 0; kind == Channel && length <= min(maxPrefix, len(channel)); length++ {
 		if h.patterns.lengths[length] == 0 {
@@ -33,7 +33,7 @@ func (h *Hub) Receivers(kind Kind, channel []byte, matches func(pattern, channel
 		}
 	}
 	for _, p := range h.peers {
-		if p.wants(hash, m.Patterns) {
+		if p.has(hash, m.Patterns) || !p.greeted && p.has(kind.oldHash(hash), nil) {
 			n++
 		}
 	}

@@ -41,6 +41,17 @@ type Message struct {
 }
 
 // hash returns the number by which nodes tell each other of a channel.
-func (t Topic) hash() uint64 { return xxh3.HashStringSeed(t.Name, uint64(t.Kind)) }
+func (t Topic) hash() uint64 { return t.Kind.apart(xxh3.HashStringSeed(t.Name, uint64(t.Kind))) }
 
-func (m *Message) hash() uint64 { return xxh3.HashSeed(m.Channel, uint64(m.Kind)) }
+func (m *Message) hash() uint64 { return m.Kind.apart(xxh3.HashSeed(m.Channel, uint64(m.Kind))) }
+
+// apart inverts the hash of a shard channel. The seed does not suffice: xxh3 gives "ch0" with one seed the hash of "ch2" with another.
+func (k Kind) apart(hash uint64) uint64 {
+	if k == Shard {
+		return ^hash
+	}
+	return hash
+}
+
+// oldHash returns the number that a node of format 7 uses for a channel with this hash.
+func (k Kind) oldHash(hash uint64) uint64 { return k.apart(hash) }

@@ -21,7 +21,7 @@ type Publishing struct {
 	Messages []byte
 }
 
-// Receivers holds the numbers of receivers that the leader has counted, by ChannelHash. Channels without receivers are left out.
+// Receivers holds the numbers of receivers that the leader has counted, by ReceiversKey. Channels without receivers are left out.
 type Receivers map[uint64]uint32
 
 // ChannelHash returns the hash that stands for a channel or a shard channel. It is part of the log format.
@@ -29,9 +29,18 @@ func ChannelHash(channel []byte, shard bool) uint64 {
 	return xxh3.HashSeed(channel, uint64(one(shard)))
 }
 
+// ReceiversKey returns the key of a channel in the Receivers of an entry. An entry that tells what it has counted inverts the ChannelHash
+// of a shard channel, because the shard channel "ch1" has the same one as the channel "ch0".
+func ReceiversKey(channel []byte, shard bool, counted command.Counted) uint64 {
+	if shard && counted != command.AllCounted {
+		return ^ChannelHash(channel, shard)
+	}
+	return ChannelHash(channel, shard)
+}
+
 // Receivers implements command.Audience.
 func (v *writeView) Receivers(channel []byte, shard bool) int64 {
-	return int64(v.m.receivers[ChannelHash(channel, shard)])
+	return int64(v.m.receivers[ReceiversKey(channel, shard, v.m.counted)])
 }
 
 // Counted implements command.Audience.

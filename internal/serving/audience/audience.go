@@ -13,6 +13,7 @@ package audience
 import (
 	"bytes"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/redis/command"
 	"github.com/quorddb/quord/internal/redis/eval"
@@ -78,27 +79,31 @@ type tally struct {
 	subscriptions Subscriptions
 	receivers     statemachine.Receivers
 	counted       map[uint64]bool
-	budget        int  // of the present script
-	incomplete    bool // a key, an argument or a literal may be left out
+	keysFor       command.Counted // see statemachine.ReceiversKey
+	budget        int             // of the present script
+	incomplete    bool            // a key, an argument or a literal may be left out
 }
 
 // OnDemand returns a function that counts the receivers for one batch of the coordinator. All its passes get the same numbers.
 func (c *Counter) OnDemand() func(channel []byte, shard bool) int64 {
-	t := tally{subscriptions: c.Subscriptions, budget: entryWork}
+	t := tally{subscriptions: c.Subscriptions, keysFor: command.GivenCounted, budget: entryWork}
 	return func(channel []byte, shard bool) int64 {
 		if t.subscriptions != nil {
 			t.count(channel, shard)
 		}
-		return int64(t.receivers[statemachine.ChannelHash(channel, shard)])
+		return int64(t.receivers[statemachine.ReceiversKey(channel, shard, t.keysFor)])
 	}
 }
 
-// Count returns the receivers for the scripts among some commands, and which of their channels it has counted.
-func (c *Counter) Count(commands []request.Command, programs Programs) (statemachine.Receivers, command.Counted) {
+// Count returns the receivers for the scripts among some commands, and which of their channels it has counted, for an entry of a format.
+func (c *Counter) Count(f format.Number, commands []request.Command, programs Programs) (statemachine.Receivers, command.Counted) {
 	if c.Subscriptions == nil || !hasScripts(commands) || !c.Subscriptions.HasSubscribers() {
 		return nil, command.AllCounted
 	}
 	t, left := tally{subscriptions: c.Subscriptions}, entryWork
+	if f.Has(format.CountedMessages) {
+		t.keysFor = command.GivenCounted
+	}
 	for i := range commands {
 		commands[i].Each(func(s *eval.Spec, _ uint8, args [][]byte) {
 			switch {
@@ -114,10 +119,10 @@ func (c *Counter) Count(commands []request.Command, programs Programs) (statemac
 			}
 		})
 	}
-	if t.incomplete || left <= 0 {
+	if f.Has(format.CountedMessages) && (t.incomplete || left <= 0) {
 		return t.receivers, command.SomeCounted
 	}
-	return t.receivers, command.GivenCounted
+	return t.receivers, t.keysFor
 }
 
 var loadScript = command.Find([]byte("_loadscript"))
@@ -181,7 +186,7 @@ func (t *tally) add(channel []byte, shard bool) {
 }
 
 func (t *tally) count(channel []byte, shard bool) {
-	kind, hash := pubsub.Channel, statemachine.ChannelHash(channel, shard)
+	kind, hash := pubsub.Channel, statemachine.ReceiversKey(channel, shard, t.keysFor)
 	if shard {
 		kind = pubsub.Shard
 	}

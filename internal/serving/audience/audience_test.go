@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/cluster/pubsub"
 	"github.com/quorddb/quord/internal/redis/command"
@@ -50,10 +51,31 @@ func TestChannelsOfScriptsAreCounted(t *testing.T) {
 		"eval|redis.call('get',KEYS[1]) -- 'publish'|1|news": 0,
 	} {
 		c := Counter{Subscriptions: hub}
-		got, _ := c.Count(commandOf(strings.Split(line, "|")...), func(read func(eval.View)) { read(v) })
+		got, _ := c.Count(format.Newest, commandOf(strings.Split(line, "|")...), func(read func(eval.View)) { read(v) })
 		if n := got[statemachine.ChannelHash([]byte("news"), false)]; n != want {
 			t.Errorf("%s counts %d receivers, want %d", line, n, want)
 		}
+	}
+}
+
+// The channel ch0 and the shard channel ch1 have the same ChannelHash. An entry of format 7 keeps that key, which 0.7.0 looks up.
+func TestShardChannelsHaveKeysOfTheirOwn(t *testing.T) {
+	c := Counter{Subscriptions: hubWith(t, pubsub.Topic{Name: "ch0"}, pubsub.Topic{Kind: pubsub.Shard, Name: "news"})}
+	commands := commandOf("eval", "", "0", "publish", "spublish", "ch0", "ch1", "news")
+	got, counted := c.Count(format.Newest, commands, nil)
+	onDemand := c.OnDemand()
+	for _, x := range []struct {
+		channel string
+		shard   bool
+		want    int64
+	}{{"ch0", false, 1}, {"ch0", true, 0}, {"ch1", false, 0}, {"ch1", true, 0}, {"news", true, 1}} {
+		before, late := got[statemachine.ReceiversKey([]byte(x.channel), x.shard, counted)], onDemand([]byte(x.channel), x.shard)
+		if int64(before) != x.want || late != x.want {
+			t.Errorf("%+v: %d receivers in the entry, and %d at the coordinator", x, before, late)
+		}
+	}
+	if got, counted = c.Count(7, commands, nil); counted != command.AllCounted || got[statemachine.ChannelHash([]byte("news"), true)] != 1 {
+		t.Errorf("format 7 counts %v, and says %d", got, counted)
 	}
 }
 
@@ -62,7 +84,7 @@ func TestSilentScriptsAreNotExamined(t *testing.T) {
 	hub := hubWith(t, pubsub.Topic{Name: "news"})
 	for text, examined := range map[string]int{"": 0, "return 'public', table, B, publis": 0, "publish": 1, "bb('sPuBlish')": 1, "pubpublish": 1} {
 		c := Counter{Subscriptions: hub}
-		c.Count(commandOf("eval", text, "1", "news"), nil)
+		c.Count(format.Newest, commandOf("eval", text, "1", "news"), nil)
 		if len(c.known) != examined {
 			t.Errorf("after %q, %d scripts are examined", text, len(c.known))
 		}
@@ -81,7 +103,7 @@ func FuzzCount(f *testing.F) {
 			words = append(words, fmt.Sprint(i))
 		}
 		c := Counter{Subscriptions: hub}
-		receivers, counted := c.Count(commandOf(words...), nil)
+		receivers, counted := c.Count(format.Newest, commandOf(words...), nil)
 		if n := len(receivers); n == 0 || n > scriptWork/nameWork || n < int(args) && counted != command.SomeCounted {
 			t.Errorf("%d of %d channels are counted, and the entry says %d", n, args, counted)
 		}
