@@ -2,9 +2,11 @@ package sim
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/short"
 )
 
@@ -15,6 +17,24 @@ func TestADeathInAYoungFarRingIsNoViolation(t *testing.T) {
 	})
 	if len(res.Violations) > 0 || res.Faults["remove"] == 0 {
 		t.Errorf("violations: %v\nfaults: %v", res.Violations, res.Faults)
+	}
+}
+
+// Once its lists are complete, a far ring must survive a death too.
+func TestADeathInAFarRingIsJudged(t *testing.T) {
+	r := prepare(Options{Config: Config{Seed: 1, Quiet: true}.Apart(sec, false), Nodes: 3, Length: 35 * sec}.withDefaults())
+	inPhase(r, "faults", func() {
+		r.w.after(30*sec, func() { // the successor lists name nodes that do not exist
+			r.w.machines[0].dir.id, r.w.machines[1].dir.id = ident.NodeID{2}, ident.NodeID{3}
+			r.w.machines[2].Kill()
+		})
+	})
+	var settled time.Duration
+	if err := r.live(t.Context(), nil, &settled); err != nil {
+		t.Fatal(err)
+	}
+	if got := fmt.Sprint(r.w.violations); !strings.Contains(got, "the ring: one death breaks it") {
+		t.Errorf("violations: %s", got)
 	}
 }
 

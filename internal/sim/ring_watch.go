@@ -18,7 +18,7 @@ type ringWatch struct {
 	checks  int           // number of successful checks
 	trouble time.Duration // when a live node could last be taken for dead
 	death   time.Duration // when a process last ended, or a node last changed its tokens
-	resumed time.Duration // when the checks last began
+	whole   bool          // at the last check, the successor lists were complete
 	places  map[*Process]ring.ID
 }
 
@@ -47,7 +47,7 @@ func (j *ringWatch) died() {
 		return
 	}
 	j.moved()
-	alone := j.w.now >= max(j.death+repairTime, j.resumed)+j.listsLag()
+	alone := j.w.now >= j.death+repairTime && (j.w.cfg.Paths == nil || j.whole)
 	j.death = j.w.now
 	if !j.assumed {
 		return
@@ -66,18 +66,22 @@ func (j *ringWatch) died() {
 // of stabilization.
 const repairTime = 5 * time.Second
 
-// listsLag is the further time that the successor lists of distant nodes need, also after all first successors are right. A new entry
-// moves back by one token in each round, and a round takes a round trip.
-func (j *ringWatch) listsLag() (lag time.Duration) {
-	const rounds = 40
-	if paths := j.w.cfg.Paths; paths != nil {
-		for a := range j.w.machines {
-			for b := range a {
-				lag = max(lag, rounds*paths(a, b).RoundTrip)
+// listsComplete reports whether each successor list holds the next r members or more, and no other token. Between far nodes that takes much
+// longer than repairTime: a new entry moves back by one token in each round trip.
+func (j *ringWatch) listsComplete() bool {
+	members, chains := j.chains()
+	for _, c := range chains {
+		if len(c.List) < min(ringSuccessors, len(members)-1) {
+			return false
+		}
+		head := slices.Index(members, c.Head)
+		for i, t := range c.List {
+			if t != members[(head+1+i)%len(members)] {
+				return false
 			}
 		}
 	}
-	return lag
+	return true
 }
 
 // mostOutside reports whether most nodes are outside the ring. Such nodes may create a new ring together (ring.Revive),
@@ -123,6 +127,7 @@ func (j *ringWatch) look() {
 	if j.w.network.troubled() || j.mostOutside() || slices.ContainsFunc(j.w.machines, paused) {
 		j.disturbed()
 	}
+	j.whole = j.w.cfg.Paths != nil && j.listsComplete()
 	if j.assumed {
 		if why := j.broken(); why != "" {
 			j.w.violate("the ring: %s%s", why, j.skipping())
@@ -131,7 +136,6 @@ func (j *ringWatch) look() {
 		return
 	}
 	members, _ := j.chains()
-	j.resumed = j.w.now
 	j.assumed = j.w.now >= j.trouble+repairTime && len(members) > 0 && j.broken() == "" && j.w.ringApart(members) == ""
 }
 
