@@ -69,7 +69,7 @@ func TestABusyTabletSendsNoNotices(t *testing.T) {
 		}
 		w.step()
 	}
-	if all := notices[1] + notices[2]; all > writes/30 { // all clients may wait for the same entry now and then
+	if all := notices[1] + notices[2]; all > writes/50 { // all clients may wait for the same entry now and then
 		t.Errorf("%d notices during %d writes", all, writes)
 	}
 }
