@@ -18,7 +18,7 @@ type ringWatch struct {
 	checks  int           // number of successful checks
 	trouble time.Duration // when a live node could last be taken for dead
 	death   time.Duration // when a process last ended, or a node last changed its tokens
-	whole   bool          // at the last check, the successor lists were complete
+	settled bool          // in a far world: the successor lists were complete at the last check
 	places  map[*Process]ring.ID
 }
 
@@ -47,7 +47,7 @@ func (j *ringWatch) died() {
 		return
 	}
 	j.moved()
-	alone := j.w.now >= j.death+repairTime && (j.w.cfg.Paths == nil || j.whole)
+	alone := j.w.now >= j.death+repairTime && (j.w.cfg.Paths == nil || j.settled)
 	j.death = j.w.now
 	if !j.assumed {
 		return
@@ -74,7 +74,7 @@ func (j *ringWatch) listsComplete() bool {
 		if len(c.List) < min(ringSuccessors, len(members)-1) {
 			return false
 		}
-		head := slices.Index(members, c.Head)
+		head, _ := slices.BinarySearchFunc(members, c.Head.ID, func(t ring.Token, id ring.ID) int { return t.ID.Compare(id) })
 		for i, t := range c.List {
 			if t != members[(head+1+i)%len(members)] {
 				return false
@@ -127,7 +127,7 @@ func (j *ringWatch) look() {
 	if j.w.network.troubled() || j.mostOutside() || slices.ContainsFunc(j.w.machines, paused) {
 		j.disturbed()
 	}
-	j.whole = j.w.cfg.Paths != nil && j.listsComplete()
+	j.settled = j.w.cfg.Paths != nil && j.listsComplete()
 	if j.assumed {
 		if why := j.broken(); why != "" {
 			j.w.violate("the ring: %s%s", why, j.skipping())
