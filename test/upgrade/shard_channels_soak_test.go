@@ -66,10 +66,11 @@ func newAudience(t *testing.T, c *cluster.Cluster, channel string) *audience {
 		a.subscribers = append(a.subscribers, confirmed(db.SSubscribe(t.Context(), channel)))
 
 		var id int64
-		listener := redis.NewClient(&redis.Options{Addr: n.Addr, Protocol: 2, OnConnect: func(ctx context.Context, conn *redis.Conn) (err error) {
+		noteID := func(ctx context.Context, conn *redis.Conn) (err error) {
 			id, err = conn.ClientID(ctx).Result()
 			return err
-		}})
+		}
+		listener := redis.NewClient(&redis.Options{Addr: n.Addr, Protocol: 2, ReadTimeout: patience, WriteTimeout: patience, OnConnect: noteID})
 		t.Cleanup(func() { must(t, listener.Close()) })
 		invalidations := confirmed(listener.Subscribe(t.Context(), "__redis__:invalidate"))
 		reader := db.Conn()
@@ -105,7 +106,8 @@ func (a *audience) check(t *testing.T) {
 	}
 }
 
-// invalidate fails the test if a cache keeps a changed key. It returns an error if leaders have moved, so that the attempt proves nothing.
+// invalidate fails the test if a cache keeps a changed key. It returns an error if the attempt proves nothing:
+// another node leads the new key, or a node has invalidated all keys.
 func (a *audience) invalidate(t *testing.T, leader *cluster.Node, db *redis.Client) error {
 	t.Helper()
 	a.messages++
