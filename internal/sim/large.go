@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/base/ident"
@@ -100,7 +99,7 @@ func tokenState(sorted []ring.Token, i int) ring.TokenState {
 		if ring.Within(s.ID, ideal, at(i+1).ID) {
 			return s
 		}
-		owner, _ := slices.BinarySearchFunc(sorted, ideal, func(t ring.Token, id ring.ID) int { return t.ID.Compare(id) })
+		owner, _ := ring.Search(sorted, ideal)
 		s.Fingers = append(s.Fingers, at(owner))
 	}
 }

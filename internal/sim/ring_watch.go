@@ -74,7 +74,7 @@ func (j *ringWatch) listsComplete() bool {
 		if len(c.List) < min(ringSuccessors, len(members)-1) {
 			return false
 		}
-		head, _ := slices.BinarySearchFunc(members, c.Head.ID, func(t ring.Token, id ring.ID) int { return t.ID.Compare(id) })
+		head, _ := ring.Search(members, c.Head.ID)
 		for i, t := range c.List {
 			if t != members[(head+1+i)%len(members)] {
 				return false

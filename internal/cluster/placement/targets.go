@@ -21,7 +21,7 @@ func Sort(tokens []ring.Token) {
 
 // owner returns the index of the first token at or after id, wrapping around the ring; 0 if there are no tokens.
 func owner(tokens []ring.Token, id ring.ID) int {
-	i, _ := slices.BinarySearchFunc(tokens, id, func(t ring.Token, id ring.ID) int { return t.ID.Compare(id) })
+	i, _ := ring.Search(tokens, id)
 	if i == len(tokens) {
 		return 0
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"math/bits"
+	"slices"
 	"strconv"
 
 	"github.com/quorddb/quord/internal/base/ident"
@@ -20,6 +21,11 @@ type ID [MaxBits / 8]byte
 type Token struct {
 	ID   ID
 	Node ident.NodeID
+}
+
+// Search returns the index of the first token at or after id in a sorted list, or its length. found is set if that token is at id.
+func Search(tokens []Token, id ID) (i int, found bool) {
+	return slices.BinarySearchFunc(tokens, id, func(t Token, id ID) int { return t.ID.Compare(id) })
 }
 
 // Between reports whether x lies strictly between a and b, clockwise from a. The interval wraps around zero; every x

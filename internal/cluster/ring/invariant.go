@@ -44,7 +44,7 @@ func Principals(members []Token, chains []Chain) (p []Token) {
 		x := c.Head.ID
 		for _, y := range c.List {
 			// The members between x and y begin after x, clockwise.
-			i, found := slices.BinarySearchFunc(members, x, func(t Token, id ID) int { return t.ID.Compare(id) })
+			i, found := Search(members, x)
 			if found {
 				i++
 			}

@@ -124,7 +124,7 @@ func (r *Ring) closestPrecedingNode(target ID, most int) []Token {
 	if n == 0 {
 		return nil
 	}
-	end, found := slices.BinarySearchFunc(t.tokens, target, func(tok Token, id ID) int { return tok.ID.Compare(id) })
+	end, found := Search(t.tokens, target)
 	if end == 0 {
 		end = n // no token is smaller: the largest one precedes target across zero
 	}

@@ -1,7 +1,6 @@
 package ring
 
 import (
-	"slices"
 
 	"github.com/quorddb/quord/internal/base/ident"
 )
@@ -125,7 +124,7 @@ func (r *Ring) isolated(m *member) {
 // before it is adopted.
 func (r *Ring) following(m *member) []Token {
 	t := r.routes()
-	start, _ := slices.BinarySearchFunc(t.tokens, m.id, func(tok Token, id ID) int { return tok.ID.Compare(id) })
+	start, _ := Search(t.tokens, m.id)
 	var list []Token
 	for i := range t.tokens {
 		tok := t.tokens[(start+i)%len(t.tokens)]

@@ -323,7 +323,7 @@ func (w *world) randomID() ID {
 // successorOf returns the member that owns id by definition.
 func (w *world) successorOf(id ID) Token {
 	all := w.members()
-	i, _ := slices.BinarySearchFunc(all, id, func(t Token, id ID) int { return t.ID.Compare(id) })
+	i, _ := Search(all, id)
 	return all[i%len(all)]
 }
 
@@ -345,7 +345,7 @@ func (w *world) constructed(n int) {
 			if Within(t.ID, point, ts.Successors[0].ID) {
 				break
 			}
-			i, _ := slices.BinarySearchFunc(all, point, func(t Token, id ID) int { return t.ID.Compare(id) })
+			i, _ := Search(all, point)
 			ts.Fingers = append(ts.Fingers, all[i%n])
 		}
 		if err := w.node(t.Node, t.ID).Restore(w.now, s); err != nil {
