@@ -19,6 +19,7 @@ var (
 	MissingKeys     = define(eight, "`quord restore --missing-only` stores a key only if it is absent.")
 	DryRuns         = define(eight, "The leader answers a write that changes nothing like a read, without a log entry.")
 	UrgentRequests  = define(eight, "The rest of a pipeline that has waited long passes the queue of the coordinator, also from another node.")
+	CountedRepeats  = define(eight, "A regular expression in a JSON path cannot escape the limits of work and memory by nested counts.")
 )
 
 // The rules of format 7.

@@ -17,7 +17,7 @@
 //   - A negative index before the beginning of an array selects its first element.
 //   - A comparison holds if it does for any pair of values of its operands. So two absent values are not equal. != negates ==.
 //   - false is less than true. Arrays and objects have no order, so <= never holds for them.
-//   - Regular expressions have the syntax of package regexp, and the classes and cases of Unicode 15. An invalid one matches nothing.
+//   - Regular expressions are those of package regex. An invalid one matches nothing.
 //
 // Matches come in the order of the selectors and of the document, and may repeat. Every step is counted by the document's Meter.
 //

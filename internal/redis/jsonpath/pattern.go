@@ -1,17 +1,17 @@
 package jsonpath
 
 import (
-	"regexp"
-	"regexp/syntax"
+	"math"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/quorddb/quord/internal/redis/jsondoc"
 	"github.com/quorddb/quord/internal/redis/jsontext"
+	"github.com/quorddb/quord/internal/redis/regex"
 )
 
 // The work of a regular expression is an upper bound, which follows from its text and its states. It is counted before the work is
-// done, because package regexp cannot be interrupted.
+// done, because package regex cannot be interrupted.
 const (
 	patternByteWork = 50_000     // to parse a byte; the longest pattern has about 20 KiB
 	foldedRangeWork = 10_000_000 // to fold the case of a range of characters beyond ASCII
@@ -19,11 +19,13 @@ const (
 	matchWork       = 8          // to try a state at a byte
 )
 
-// pattern is a compiled regular expression. regexp is nil if it is invalid.
+// mostStates is far beyond the work of a command. Counting ends there, so that no number overflows.
+const mostStates = 1 << 30
+
+// pattern is a compiled regular expression. program is nil if it is invalid.
 type pattern struct {
-	regexp *regexp.Regexp
-	swap   swap
-	states int
+	program *regex.Program
+	states  int
 }
 
 // search holds if a string contains a match of the regular expression b.
@@ -47,10 +49,8 @@ func (w *walker) matches(s, expression jsondoc.Value, whole bool) bool {
 		}
 		w.patterns[source] = p
 	}
-	return p.regexp != nil && w.afford(int64(p.states)*int64(s.Size())*matchWork) && p.matches(w.content(s))
+	return p.program != nil && w.afford(int64(p.states)*int64(s.Size())*matchWork) && p.program.Match(w.content(s))
 }
-
-func (p pattern) matches(text []byte) bool { return p.regexp.Match(p.swap.text(text)) }
 
 func (w *walker) compile(source string) (p pattern) {
 	work := int64(len(source)) * patternByteWork
@@ -61,16 +61,17 @@ func (w *walker) compile(source string) (p pattern) {
 		return p
 	}
 	w.hold(treeBytes(source))
-	source, swap, ok := inUnicode15(source)
-	if !ok {
+	tree, valid := regex.Parse(source)
+	if !valid {
 		return p
 	}
-	tree, err := syntax.Parse(source, syntax.Perl)
-	if err != nil {
-		return p
+	most := mostStates
+	if w.doc.Meter.Overflows {
+		most = math.MaxInt
 	}
-	if p.states = states(tree); w.afford(int64(p.states) * stateWork) {
-		p.regexp, p.swap = w.program(source, tree, p.states, swap), swap
+	if p.states = tree.States(most); w.afford(int64(p.states) * stateWork) {
+		w.holdProgram(source, tree, p.states)
+		p.program = tree.Compile()
 	}
 	return p
 }
@@ -82,19 +83,4 @@ func (w *walker) afford(work int64) bool {
 		return false
 	}
 	return w.doc.Meter.Spend(int(work))
-}
-
-// states returns about the number of states of an expression. The parser has refused those with many millions.
-func states(tree *syntax.Regexp) int {
-	n := 1
-	if tree.Op == syntax.OpLiteral {
-		n = len(tree.Rune)
-	}
-	for _, sub := range tree.Sub {
-		n += states(sub)
-	}
-	if tree.Op == syntax.OpRepeat {
-		n *= max(tree.Min, tree.Max, 1)
-	}
-	return n
 }

@@ -1,14 +1,12 @@
 package jsonpath
 
 import (
-	"regexp"
-	"regexp/syntax"
-	"slices"
 	"strings"
-	"unicode/utf16"
+
+	"github.com/quorddb/quord/internal/redis/regex"
 )
 
-// Like its work, the memory of a regular expression is counted before package regexp takes it. These sizes in bytes are part of the format.
+// Like its work, the memory of a regular expression is counted before it is taken. These sizes in bytes are part of the format.
 const (
 	sourceBytes = 256      // a byte of the text, in the tree
 	tableBytes  = 16 << 10 // a class of Unicode, such as \pL, in the tree
@@ -31,36 +29,18 @@ func treeBytes(source string) int {
 	return sourceBytes*len(source) + tableBytes*(strings.Count(source, `\p`)+strings.Count(source, `\P`))
 }
 
-// program compiles a valid expression with a number of states.
+// holdProgram counts the memory of a valid expression with a number of states.
 //
-// For an expression that begins with ^, package regexp builds a faster one-pass program, in which each state has a copy of its characters:
-// ^\pL{990} takes megabytes. An empty group before the ^ prevents that, and changes no match.
-func (w *walker) program(source string, tree *syntax.Regexp, states int, s swap) *regexp.Regexp {
-	w.hold(states * (stateBytes + groupBytes*tree.MaxCap()))
-	onePass := states * bounds(tree, s) * boundBytes
-	if w.onePass+onePass > maxOnePass && !hasSurrogate(tree) {
-		if r, err := regexp.Compile("()" + source); err == nil { // otherwise the tree has become too deep
-			return r
+// The format also counts a one-pass program, in which each state has a copy of its characters, although package regex builds none.
+// Beyond maxOnePass it does so only for an expression that has a surrogate, or becomes invalid after an empty group.
+func (w *walker) holdProgram(source string, tree regex.Tree, states int) {
+	w.hold(states * (stateBytes + groupBytes*tree.Groups))
+	onePass := states * tree.Bounds() * boundBytes
+	if w.onePass+onePass > maxOnePass && !tree.HasSurrogate() {
+		if _, valid := regex.Parse("()" + source); valid {
+			return
 		}
 	}
 	w.onePass += onePass
 	w.hold(onePass)
-	return regexp.MustCompile(source)
-}
-
-// bounds returns the number of characters, and of bounds of their ranges, in an expression before its swap.
-func bounds(tree *syntax.Regexp, s swap) int {
-	n := len(tree.Rune)
-	if tree.Op == syntax.OpCharClass {
-		n = s.boundsBefore(tree.Rune)
-	}
-	for _, sub := range tree.Sub {
-		n += bounds(sub, s)
-	}
-	return n
-}
-
-// hasSurrogate reports whether an expression has a literal such as \x{D800}. Only a one-pass program lets it match U+FFFD.
-func hasSurrogate(tree *syntax.Regexp) bool {
-	return tree.Op == syntax.OpLiteral && slices.ContainsFunc(tree.Rune, utf16.IsSurrogate) || slices.ContainsFunc(tree.Sub, hasSurrogate)
 }

@@ -4,13 +4,9 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"math/rand/v2"
-	"regexp"
-	"slices"
 	"strings"
 	"testing"
-	"unicode"
 
-	"github.com/quorddb/quord/internal/base/unicode15"
 	"github.com/quorddb/quord/internal/redis/jsondoc"
 	"github.com/quorddb/quord/internal/redis/jsontext"
 )
@@ -37,7 +33,7 @@ func TestPatternsHaveUnicode15(t *testing.T) {
 		{`(?i:[ɐ-ɯ])`, "\uA7CB", false},
 		{`(?i)[^\x{390}]`, "\u1FD3", true},
 	} {
-		if p, _ := compiled(c.source); p.matches([]byte(c.text)) != c.want {
+		if p, _ := compiled(c.source); p.program.Match([]byte(c.text)) != c.want {
 			t.Errorf("%s for %+q: want %t", c.source, c.text, c.want)
 		}
 	}
@@ -59,12 +55,12 @@ func TestPatternsMatchAsInFormat7(t *testing.T) {
 		}
 		p, held := compiled(source + closing)
 		results := []byte{}
-		for i := 0; p.regexp != nil && i < 2*len(letters); i++ {
+		for i := 0; p.program != nil && i < 2*len(letters); i++ {
 			text := string(letters[i/2])
 			for range i % 2 * (1 + chance.IntN(2)) {
 				text += string(letters[chance.IntN(len(letters))])
 			}
-			if results = append(results, '0'); p.matches([]byte(text)) {
+			if results = append(results, '0'); p.program.Match([]byte(text)) {
 				results[i], matches = '1', matches+1
 			}
 		}
@@ -100,12 +96,12 @@ func TestAlternativesCostAsInFormat7(t *testing.T) {
 		source := [...]string{"^(?:", "(?i)^(?:"}[chance.IntN(2)] + draw(few, 2) + ")$"
 		p, held := compiled(source)
 		fmt.Fprint(sum, source, p.states, held)
-		for i := 0; p.regexp != nil && i < 3*len(letters); i++ {
+		for i := 0; p.program != nil && i < 3*len(letters); i++ {
 			text := string(letters[i/3])
 			for range i % 3 {
 				text += string(letters[chance.IntN(len(letters))])
 			}
-			fmt.Fprint(sum, p.matches([]byte(text)))
+			fmt.Fprint(sum, p.program.Match([]byte(text)))
 		}
 	}
 	if got := fmt.Sprintf("%x", sum.Sum(nil)[:8]); got != "b34c91f9525d3915" {
@@ -117,55 +113,9 @@ func TestAlternativesCostAsInFormat7(t *testing.T) {
 func TestPatternsNestAsInFormat7(t *testing.T) {
 	for inner, groups := range map[string]int{`(?i)aɤ`: 999, `(?i:a)[ɤꟋ]`: 998, `(?i)ɤa+|Ɤb+`: 996, `(?i)a\pL|b`: 997} {
 		for depth, valid := range map[int]bool{groups: true, groups + 1: false} {
-			if p, _ := compiled(strings.Repeat("(", depth) + inner + strings.Repeat(")", depth)); (p.regexp != nil) != valid {
+			if p, _ := compiled(strings.Repeat("(", depth) + inner + strings.Repeat(")", depth)); (p.program != nil) != valid {
 				t.Errorf("%s in %d groups: want it to be valid: %t", inner, depth, valid)
 			}
 		}
 	}
-}
-
-// A swap cannot hide every change of Unicode. If this test fails with a new release of Go, replicas built with it would diverge.
-func TestASwapHidesAllNewCases(t *testing.T) {
-	for c := range rune(unicode.MaxRune + 1) {
-		var others []rune
-		for other := unicode.SimpleFold(c); other != c; other = unicode.SimpleFold(other) {
-			if !slices.Contains(newCases(), other) {
-				others = append(others, other)
-			}
-		}
-		want := unicode15.OtherCases(unicode15.Range{First: c, Last: c})
-		if !slices.Equal(slices.Sorted(slices.Values(others)), slices.Sorted(slices.Values(want))) {
-			t.Errorf("%U has the other cases %U, want %U", c, others, want)
-		}
-	}
-	var source strings.Builder
-	for c := rune(swapFor("")); source.Len() <= jsontext.MaxWork/patternByteWork; c += rune(len(newCases())) {
-		source.WriteRune(c)
-	}
-	if s := swapFor(source.String()); int(s)+len(newCases()) > unassignedEnd {
-		t.Errorf("the longest expression gets the block at %U", s)
-	}
-}
-
-// The rewriting makes no expression valid. Unicode has not changed the characters of ASCII, so it changes no match among them.
-func FuzzInUnicode15(f *testing.F) {
-	for _, source := range []string{
-		`(?i)[^]a-c\pL[:digit:]-]+é`, `(a(?i)\Qɤ\\E*)|\P{^Lu}{2}`, `(?i:\x41[\101-\x{17f}])\pN`, `é[[:a]b:]`, `é)`, `[é`, `\p{L`, `é\`, `[\bé]`, `\ɤ`,
-	} {
-		f.Add(source, "Ab1")
-	}
-	f.Fuzz(func(t *testing.T, source, text string) {
-		rewritten, _, ok := inUnicode15(source)
-		plain, plainErr := regexp.Compile(source)
-		if !ok {
-			if plainErr == nil && !strings.Contains(strings.ToLower(source), `\p{`) { // Unicode 15 lacks some names
-				t.Errorf("%s has become invalid", source)
-			}
-			return
-		}
-		text = strings.Map(func(r rune) rune { return r & 0x7f }, text)
-		if r, err := regexp.Compile(rewritten); (err == nil) != (plainErr == nil) || err == nil && r.MatchString(text) != plain.MatchString(text) {
-			t.Errorf("%s and %s differ for %q", source, rewritten, text)
-		}
-	})
 }

@@ -27,6 +27,8 @@ var (
 type Meter struct {
 	// Left is the work that remains. It is negative once the work has exceeded its bound.
 	Left int64
+	// Overflows lets the count of states in a regular expression overflow, as it does without format.CountedRepeats.
+	Overflows bool
 	// Total gets all work, too, and the memory, unless it is nil.
 	Total interface {
 		Spend(n int) (sum int)

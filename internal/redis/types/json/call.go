@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/quorddb/quord/internal/base/format"
 	"github.com/quorddb/quord/internal/redis/eval"
 	"github.com/quorddb/quord/internal/redis/jsondoc"
 	"github.com/quorddb/quord/internal/redis/jsonpath"
@@ -59,7 +60,8 @@ type call struct {
 }
 
 func newCall(v eval.View, out []byte) *call {
-	return &call{view: v, meter: jsontext.Meter{Left: jsontext.MaxWork, Total: v}, out: out, start: len(out)}
+	meter := jsontext.Meter{Left: jsontext.MaxWork, Overflows: !v.Format().Has(format.CountedRepeats), Total: v}
+	return &call{view: v, meter: meter, out: out, start: len(out)}
 }
 
 // handler evaluates a command and appends its reply to c.out. An error replaces the reply.

@@ -112,6 +112,16 @@ func TestAnOlderFormatRefusesDocuments(t *testing.T) {
 	}
 }
 
+// Release 0.7.0 accepts this expression, because the count of its states overflows.
+func TestNestedCountsOverflowOnlyInOlderFormats(t *testing.T) {
+	path := `$[?@ =~ "` + strings.Repeat("(?:(?:", 10) + "a" + strings.Repeat("){1000}){0}", 10) + `"]`
+	for rules, reply := range map[format.Number]string{format.CountedRepeats.Since - 1: ":1", format.CountedRepeats.Since: "-ERR the command takes more"} {
+		v := &memview.View{Rules: rules}
+		do(v, "JSON.SET", "d", "$", `["A"]`)
+		want(t, v, reply, "JSON.DEL", "d", path)
+	}
+}
+
 // A node of format 2 checks the checksum of a module's payload, and nothing else.
 func TestAnOlderFormatDoesNotMeasureThePayloadOfAModule(t *testing.T) {
 	for _, name := range []string{rdb.JSONType, rdb.BloomType, "other-one"} {

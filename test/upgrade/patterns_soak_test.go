@@ -1,0 +1,62 @@
+//go:build soak
+
+package upgrade
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/quorddb/quord/internal/base/admin"
+	"github.com/quorddb/quord/test/cluster"
+)
+
+// These regular expressions come close to a limit of their parser or of work. If a replica of one release takes another side of it than
+// those of the other, the majority undoes an acknowledged write.
+var patternsAtLimits = []struct{ name, pattern, text string }{
+	{"bounds", strings.Repeat("(?:", 3645) + `[\p{Lu}\p{Mn}\p{Cn}\p{Po}\p{Nd}\p{Ps}]` + strings.Repeat(")", 3645), "A"},
+	{"size", strings.Repeat(`\d`, 3344) + `(?i:\pL|ab)(?:` + strings.Repeat("a", 3400) + `){1000}b`, "A"},
+	{"states", `(?:(?:x[ɠ-ɰ]|x(?i:[13]))y|x[13ɠ-ɰ]z){1000}|x`, strings.Repeat("x", 18_000)},
+	{"surrogate", `^\x{D800}`, "\ufffd"},
+	{"overflow", strings.Repeat("(?:(?:", 10) + "a" + strings.Repeat("){1000}){0}", 10), "A"},
+}
+
+func TestPatternsAcrossVersions(t *testing.T) {
+	t.Parallel()
+	c := prepare(t, cluster.Config{Release: cluster.LastRelease, Tablets: 8})
+	must(t, c.StartAll(step(t, "starting the release")))
+	today, err := cluster.Binary()
+	must(t, err)
+	outcomes, documents := map[string]string{}, map[string]string{}
+	write := func(round string) {
+		db := connect(t, c.Nodes[0], 0)
+		for _, p := range patternsAtLimits {
+			for i := range 6 { // with several leaders
+				key := fmt.Sprint(round, p.name, i)
+				must(t, db.JSONSet(t.Context(), key, "$", []string{p.text}).Err())
+				deleted, err := db.JSONDel(t.Context(), key, `$[?@ =~ "`+strings.ReplaceAll(p.pattern, `\`, `\\`)+`"]`).Result()
+				outcome := fmt.Sprint(deleted, err)
+				if first, known := outcomes[p.name]; known && outcome != first {
+					t.Errorf("%s: %s, but the last release answers %s", key, outcome, first)
+				} else {
+					outcomes[p.name] = outcome
+				}
+				documents[key] = fmt.Sprint([]int64{1 - deleted})
+			}
+		}
+	}
+	write("old ")
+	for _, n := range c.Nodes {
+		must(t, n.Restart(step(t, "a restart"), today))
+		_, err := c.WaitHealthy(step(t, "a healthy cluster"), n, func(s admin.Status) bool { return s.Nodes.Up == len(c.Nodes) })
+		must(t, err)
+		write("after " + n.Name + " ")
+	}
+	db := connect(t, c.Nodes[0], 0)
+	for key, want := range documents {
+		if got, err := db.JSONArrLen(t.Context(), key, "$").Result(); fmt.Sprint(got) != want {
+			t.Errorf("%s has %v elements, want %s: %v", key, got, want, err)
+		}
+	}
+	t.Log(outcomes)
+}
