@@ -154,10 +154,9 @@ func (a *announced) clients(hash uint64) int {
 // full returns an error if a topic cannot be added.
 func (a *announced) full(t Topic) error {
 	switch {
-	case t.Kind != Pattern && len(a.channels.list) >= maxChannels, t.Kind == Shard && !a.newFormat && len(a.channels.list)+2 > maxChannels:
-		if !a.newFormat {
-			return fmt.Errorf("this node can announce %d channels to others, and a shard channel counts twice until the format is raised", maxChannels)
-		}
+	case t.Kind == Shard && !a.newFormat && len(a.channels.list)+2 > maxChannels:
+		return fmt.Errorf("this node has reached its limit of %d channels: a shard channel counts twice until the format is raised", maxChannels)
+	case t.Kind != Pattern && len(a.channels.list) >= maxChannels:
 		return fmt.Errorf("the clients of this node have subscribed to %d channels, the most that it can announce to others", maxChannels)
 	case t.Kind == Pattern && a.bytes+len(t.Name) > maxPatternBytes:
 		return fmt.Errorf("the patterns of this node's clients would take more than %d bytes", maxPatternBytes)

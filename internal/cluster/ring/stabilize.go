@@ -1,7 +1,6 @@
 package ring
 
 import (
-
 	"github.com/quorddb/quord/internal/base/ident"
 )
 
