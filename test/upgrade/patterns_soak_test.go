@@ -11,14 +11,16 @@ import (
 	"github.com/quorddb/quord/test/cluster"
 )
 
+const tooMuchWork = "0 ERR the command takes more than a second"
+
 // These regular expressions come close to a limit of their parser or of work. If a replica of one release takes another side of it than
 // those of the other, the majority undoes an acknowledged write.
-var patternsAtLimits = []struct{ name, pattern, text string }{
-	{"bounds", strings.Repeat("(?:", 3645) + `[\p{Lu}\p{Mn}\p{Cn}\p{Po}\p{Nd}\p{Ps}]` + strings.Repeat(")", 3645), "A"},
-	{"size", strings.Repeat(`\d`, 3344) + `(?i:\pL|ab)(?:` + strings.Repeat("a", 3400) + `){1000}b`, "A"},
-	{"states", `(?:(?:x[ɠ-ɰ]|x(?i:[13]))y|x[13ɠ-ɰ]z){1000}|x`, strings.Repeat("x", 18_000)},
-	{"surrogate", `^\x{D800}`, "\ufffd"},
-	{"overflow", strings.Repeat("(?:(?:", 10) + "a" + strings.Repeat("){1000}){0}", 10), "A"},
+var patternsAtLimits = []struct{ name, pattern, text, reply string }{
+	{"bounds", strings.Repeat("(?:", 3645) + `[\p{Lu}\p{Mn}\p{Cn}\p{Po}\p{Nd}\p{Ps}]` + strings.Repeat(")", 3645), "A", "1"},
+	{"size", strings.Repeat(`\d`, 3344) + `(?i:\pL|ab)(?:` + strings.Repeat("a", 3400) + `){1000}b`, "A", tooMuchWork},
+	{"states", `(?:(?:x[ɠ-ɰ]|x(?i:[13]))y|x[13ɠ-ɰ]z){1000}|x`, strings.Repeat("x", 18_000), tooMuchWork},
+	{"surrogate", `^\x{D800}`, "\ufffd", "1"},
+	{"overflow", strings.Repeat("(?:(?:", 10) + "a" + strings.Repeat("){1000}){0}", 10), "A", "1"},
 }
 
 func TestPatternsAcrossVersions(t *testing.T) {
@@ -27,7 +29,7 @@ func TestPatternsAcrossVersions(t *testing.T) {
 	must(t, c.StartAll(step(t, "starting the release")))
 	today, err := cluster.Binary()
 	must(t, err)
-	outcomes, documents := map[string]string{}, map[string]string{}
+	documents := map[string]string{}
 	write := func(round string) {
 		db := connect(t, c.Nodes[0], 0)
 		for _, p := range patternsAtLimits {
@@ -35,11 +37,8 @@ func TestPatternsAcrossVersions(t *testing.T) {
 				key := fmt.Sprint(round, p.name, i)
 				must(t, db.JSONSet(t.Context(), key, "$", []string{p.text}).Err())
 				deleted, err := db.JSONDel(t.Context(), key, `$[?@ =~ "`+strings.ReplaceAll(p.pattern, `\`, `\\`)+`"]`).Result()
-				outcome := fmt.Sprint(deleted, err)
-				if first, known := outcomes[p.name]; known && outcome != first {
-					t.Errorf("%s: %s, but the last release answers %s", key, outcome, first)
-				} else {
-					outcomes[p.name] = outcome
+				if reply := fmt.Sprintf("%d %v", deleted, err); !strings.HasPrefix(reply, p.reply) {
+					t.Fatalf("%s: %s, want %s", key, reply, p.reply)
 				}
 				documents[key] = fmt.Sprint([]int64{1 - deleted})
 			}
@@ -58,5 +57,4 @@ func TestPatternsAcrossVersions(t *testing.T) {
 			t.Errorf("%s has %v elements, want %s: %v", key, got, want, err)
 		}
 	}
-	t.Log(outcomes)
 }

@@ -56,7 +56,8 @@ type choices struct {
 
 // lookahead is what may follow a state.
 type lookahead struct {
-	characters unicode15.Set
+	characters unicode15.Set // it only grows
+	count      int           // of the characters
 	match      bool
 	rounds     int // the number of rounds that had begun at the last visit
 }
@@ -93,7 +94,7 @@ func (c *choices) decided(at uint32) bool {
 		ahead.match = true
 	case syntax.InstNop, syntax.InstCapture, syntax.InstEmptyWidth:
 		ok := c.decided(s.Out)
-		ahead.characters, ahead.match = c.ahead[s.Out].characters, c.ahead[s.Out].match
+		*ahead = c.ahead[s.Out]
 		return ok
 	case syntax.InstAlt:
 		if !c.decided(s.Out) || !c.decided(s.Arg) {
@@ -103,8 +104,12 @@ func (c *choices) decided(at uint32) bool {
 		if other.match {
 			s.Out, s.Arg = s.Arg, s.Out
 		}
-		ahead.characters, ahead.match = tidy(slices.Concat(one.characters, other.characters)), ahead.match || one.match || other.match
-		return !(one.match && other.match) && characters(ahead.characters) == characters(one.characters)+characters(other.characters)
+		if ahead.count != one.count+other.count {
+			ahead.characters = tidy(slices.Concat(one.characters, other.characters))
+			ahead.count = characters(ahead.characters)
+		}
+		ahead.match = ahead.match || one.match || other.match
+		return !(one.match && other.match) && ahead.count == one.count+other.count
 	default:
 		if !firstVisit {
 			break
@@ -112,7 +117,7 @@ func (c *choices) decided(at uint32) bool {
 		for bounds := range slices.Chunk(s.Rune, 2) {
 			ahead.characters = append(ahead.characters, unicode15.Range{First: bounds[0], Last: bounds[len(bounds)-1]})
 		}
-		if !slices.Contains(c.starts, s.Out) {
+		if ahead.count = characters(ahead.characters); !slices.Contains(c.starts, s.Out) {
 			c.starts = append(c.starts, s.Out)
 		}
 	}

@@ -33,7 +33,8 @@ func drawExpression(chance *rand.Rand) string {
 	return fmt.Sprintf([...]string{"%s", "(?i)%s", "^%s", "^(?:%s)$", `^\x{D800}(?:%s)$`}[chance.IntN(5)], draw(chance.IntN(3)))
 }
 
-// The expected sum comes from package regexp of Go 1.26.
+// The expected sum comes from package regexp of Go 1.26. If this test fails with a new release of Go, do not update the sum:
+// replicas built with that release would diverge from the others.
 func TestMatchesAreThoseOfGo126(t *testing.T) {
 	letters := []string{"a", "a", "b", "b", "A", "\u212a", "0", "\n", "ɤ", "\uA7CB", "\ufffd", "\xff"}
 	chance := rand.New(rand.NewPCG(7, 8))
@@ -82,6 +83,15 @@ func TestTheLimitsAreThoseOfGo126(t *testing.T) {
 			if _, valid := Parse(c.source(n)); valid != want {
 				t.Errorf("%s with %d: want it to be valid: %t", c.name, n, want)
 			}
+		}
+	}
+}
+
+func TestASurrogateMatchesOnlyInAShortProgram(t *testing.T) {
+	for n, want := range map[int]bool{994: true, 995: false} {
+		letters := strings.Repeat("a", n)
+		if tree, _ := Parse(`^\x{D800}` + letters + "$"); tree.Compile().Match([]byte("\ufffd"+letters)) != want {
+			t.Errorf("with %d letters: want %t", n, want)
 		}
 	}
 }

@@ -46,7 +46,6 @@ func (r *reader) pathAndName(f *Field, on Source) {
 }
 
 func (r *reader) compilePath(f *Field) {
-	// Compiling reads no Unicode table, since regular expressions are compiled only when they are matched.
 	path, err := jsonpath.Compile([]byte(f.Path), &jsontext.Meter{Left: jsontext.MaxWork / MaxFields})
 	if err != nil {
 		r.fail("Invalid JSONPath '%.64s' in attribute '%.64s': %v", f.Path, f.Name, err)
