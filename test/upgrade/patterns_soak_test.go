@@ -20,7 +20,7 @@ var patternsAtLimits = []struct{ name, pattern, text, reply string }{
 	{"size", strings.Repeat(`\d`, 3344) + `(?i:\pL|ab)(?:` + strings.Repeat("a", 3400) + `){1000}b`, "A", tooMuchWork},
 	{"states", `(?:(?:x[ɠ-ɰ]|x(?i:[13]))y|x[13ɠ-ɰ]z){1000}|x`, strings.Repeat("x", 18_000), tooMuchWork},
 	{"surrogate", `^\x{D800}`, "\ufffd", "1"},
-	{"overflow", strings.Repeat("(?:(?:", 10) + "a" + strings.Repeat("){1000}){0}", 10), "A", "1"},
+	{"overflow", strings.Repeat("(?:(?:", 11) + "a" + strings.Repeat("){1000}){0}", 11), "A", "1"},
 }
 
 func TestPatternsAcrossVersions(t *testing.T) {
@@ -29,7 +29,7 @@ func TestPatternsAcrossVersions(t *testing.T) {
 	must(t, c.StartAll(step(t, "starting the release")))
 	today, err := cluster.Binary()
 	must(t, err)
-	documents := map[string]string{}
+	documents := map[string]int64{} // a document ends with its only element
 	write := func(round string) {
 		db := connect(t, c.Nodes[0], 0)
 		for _, p := range patternsAtLimits {
@@ -40,7 +40,7 @@ func TestPatternsAcrossVersions(t *testing.T) {
 				if reply := fmt.Sprintf("%d %v", deleted, err); !strings.HasPrefix(reply, p.reply) {
 					t.Fatalf("%s: %s, want %s", key, reply, p.reply)
 				}
-				documents[key] = fmt.Sprint([]int64{1 - deleted})
+				documents[key] = 1 - deleted
 			}
 		}
 	}
@@ -53,8 +53,8 @@ func TestPatternsAcrossVersions(t *testing.T) {
 	}
 	db := connect(t, c.Nodes[0], 0)
 	for key, want := range documents {
-		if got, err := db.JSONArrLen(t.Context(), key, "$").Result(); fmt.Sprint(got) != want {
-			t.Errorf("%s has %v elements, want %s: %v", key, got, want, err)
+		if got, err := db.Exists(t.Context(), key).Result(); got != want || err != nil {
+			t.Errorf("EXISTS %s is %d, want %d: %v", key, got, want, err)
 		}
 	}
 }

@@ -190,7 +190,7 @@ func (b *builder) finish(op syntax.Op, list *[]*node) *node {
 	return n
 }
 
-// combine returns a sequence or a choice. It takes over the parts of those that are the same.
+// combine returns a sequence or a choice. A part with the same op is replaced by its own parts.
 func (b *builder) combine(op syntax.Op, parts []*node) *node {
 	switch len(parts) {
 	case 0:

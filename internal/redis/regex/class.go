@@ -85,7 +85,7 @@ func appendRange(set unicode15.Set, first, last rune, flags syntax.Flags) unicod
 	return set
 }
 
-// tidy sorts ranges in place, and joins those that overlap or touch.
+// tidy sorts ranges in place, and joins them if they overlap or touch.
 func tidy(set unicode15.Set) unicode15.Set {
 	slices.SortFunc(set, func(a, b unicode15.Range) int { return cmp.Compare(a.First, b.First) })
 	joined := set[:0]

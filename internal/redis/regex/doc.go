@@ -5,7 +5,7 @@
 // Package regexp itself cannot be used: its tables of Unicode change with Go, and they shape its trees as well as its matches.
 // Only the step from a tree to its states is left to package regexp/syntax, and reads no table.
 //
-// [Parse] builds a [Tree], whose size a caller checks before it pays for [Tree.Compile]. A [Program] tells whether a text has a match,
+// [Parse] builds a [Tree]. A caller checks its size before [Tree.Compile], which may be slow. A [Program] tells whether a text has a match,
 // in a time that is proportional to its states times the length of the text.
 //
 // The package is pure.

@@ -99,7 +99,7 @@ func (b *builder) shareClass(run []*node) *node {
 	return b.before(shared, run)
 }
 
-// behead returns what follows the head of a node.
+// behead removes the head of a node, and returns the rest.
 func (b *builder) behead(n *node) *node {
 	if n.op != syntax.OpConcat {
 		return b.node(syntax.OpEmptyMatch, 0)
@@ -128,7 +128,7 @@ func (b *builder) merge(run []*node) *node {
 	return largest
 }
 
-// absorb adds the characters of another node, whose op must not be greater. The result needs tidyClass.
+// absorb adds the characters of another node. The op of n must be the greater one, or equal. The result needs tidyClass.
 func (n *node) absorb(other *node) {
 	switch {
 	case n.op == syntax.OpAnyCharNotNL:

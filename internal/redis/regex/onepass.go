@@ -54,7 +54,7 @@ type choices struct {
 	round  int
 }
 
-// lookahead is what may follow a state.
+// lookahead tells which characters may come next at a state, and whether a match may end there.
 type lookahead struct {
 	characters unicode15.Set // it only grows
 	count      int           // of the characters

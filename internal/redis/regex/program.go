@@ -33,7 +33,7 @@ func (t Tree) Compile() *Program {
 	return p
 }
 
-// withAllCases returns a node for package syntax. It has classes for the letters whose case is ignored, so no table of Go is read.
+// withAllCases returns a node for package syntax. If case is ignored, its letters become classes, so no table of Go is read.
 func (n *node) withAllCases() *syntax.Regexp {
 	out := &syntax.Regexp{Op: n.op, Flags: n.flags & syntax.NonGreedy, Min: n.min, Max: n.max, Rune: n.letters}
 	switch {

@@ -114,7 +114,7 @@ func TestAnOlderFormatRefusesDocuments(t *testing.T) {
 
 // Release 0.7.0 accepts this expression, because the count of its states overflows.
 func TestNestedCountsOverflowOnlyInOlderFormats(t *testing.T) {
-	path := `$[?@ =~ "` + strings.Repeat("(?:(?:", 10) + "a" + strings.Repeat("){1000}){0}", 10) + `"]`
+	path := `$[?@ =~ "` + strings.Repeat("(?:(?:", 11) + "a" + strings.Repeat("){1000}){0}", 11) + `"]`
 	for rules, reply := range map[format.Number]string{format.CountedRepeats.Since - 1: ":1", format.CountedRepeats.Since: "-ERR the command takes more"} {
 		v := &memview.View{Rules: rules}
 		do(v, "JSON.SET", "d", "$", `["A"]`)
