@@ -87,9 +87,6 @@ func FitOfLimit(l *admin.Limit, sourceHasIt, surplus bool) Fit {
 	return Evicts
 }
 
-// reportDelay is a little longer than the interval at which nodes report the sizes of their keyspaces.
-const reportDelay = 1500 * time.Millisecond
-
 // Limited returns the keyspaces of the cluster that have a maxmemory. With exact, it waits until the nodes have reported the latest writes,
 // and until the keys are counted, as long as the patience lasts. A user without the right to list them gets none.
 func Limited(ctx context.Context, c *target.Quord, exact bool) ([]admin.Keyspace, error) {
@@ -112,7 +109,7 @@ func Limits(ctx context.Context, c *target.Quord, exact bool) (whole admin.Limit
 		keyspaces, err = askLimited(ctx, c, exact)
 	}
 	if err == nil && whole.MaxMemory > 0 && exact && len(keyspaces) == 0 {
-		err = client.Pause(ctx, reportDelay)
+		err = client.Pause(ctx, target.ReportDelay)
 	}
 	if err == nil && whole.MaxMemory > 0 {
 		var status struct{ Tablets admin.TabletCounts }
@@ -130,7 +127,7 @@ func askLimited(ctx context.Context, c *target.Quord, exact bool) ([]admin.Keysp
 			return nil, fmt.Errorf("read the limits of the keyspaces: %w", err)
 		}
 		all := slices.DeleteFunc(list.Keyspaces, func(k admin.Keyspace) bool { return k.Limit == nil || k.Limit.MaxMemory == 0 })
-		unsure := slices.ContainsFunc(all, func(k admin.Keyspace) bool { return k.Limit.Counted < 100 || waited < reportDelay })
+		unsure := slices.ContainsFunc(all, func(k admin.Keyspace) bool { return k.Limit.Counted < 100 || waited < target.ReportDelay })
 		if !exact || !unsure || waited > c.Patience {
 			return all, nil
 		}

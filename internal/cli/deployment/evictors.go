@@ -3,6 +3,7 @@ package deployment
 import (
 	"context"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/quorddb/quord/internal/base/admin"
@@ -45,6 +46,18 @@ func (d *Deployment) Caches(ctx context.Context, m Master) (caches []admin.Keysp
 	memory, _ := m.Info(ctx, "memory") // without INFO, no member would tell its evictions
 	caches = slices.DeleteFunc(list.Keyspaces, func(k admin.Keyspace) bool { return k.Limit == nil || !evicts(k.Limit.Policy) })
 	return caches, unlisted == nil && !evicts(memory["maxmemory_policy"])
+}
+
+// EvictingLimit returns the maxmemory and the size of a cluster of Quord that has a policy of eviction, and otherwise zeros.
+func (d *Deployment) EvictingLimit(ctx context.Context, m Master) (l admin.Limit) {
+	if !m.quord || d.Sharded() {
+		return l
+	}
+	if memory, _ := m.Info(ctx, "memory"); evicts(memory["maxmemory_policy"]) {
+		l.MaxMemory, _ = strconv.ParseInt(memory["maxmemory"], 10, 64)
+		l.Bytes, _ = strconv.ParseInt(memory["used_memory_dataset"], 10, 64)
+	}
+	return l
 }
 
 // withMaps returns a client of a master that speaks RESP3, and so can read maps.

@@ -28,6 +28,7 @@ type File struct {
 // Import stores the keys, libraries and indexes of a file. It leaves out keys that have expired since they were written.
 func Import(ctx context.Context, from File, to *Target, p *Progress) error {
 	defer to.watchEvictions(ctx)(ctx, p)
+	defer to.awaitEvictions(ctx, p)
 	run := importFile
 	if to.DryRun && to.hasKeys {
 		run = compareFile

@@ -126,6 +126,7 @@ const (
 // copied already.
 func (m *Migration) Run(ctx context.Context) error {
 	defer m.to.watchEvictions(ctx)(ctx, m.p)
+	defer m.to.awaitEvictions(ctx, m.p)
 	return m.retry(ctx, func() error {
 		masters, err := m.look(ctx)
 		if err != nil {

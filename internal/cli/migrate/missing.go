@@ -152,6 +152,7 @@ func (r *Mirror) Finish(ctx context.Context, from keycopy.Private) error {
 	for _, k := range slices.SortedFunc(maps.Keys(r.refused), byName) {
 		err = errors.Join(err, r.m.p.refuse(ctx, k.database, k.name, r.refused[k]))
 	}
+	r.m.to.awaitEvictions(ctx, r.m.p)
 	r.noteEvictions(r.m.to.evicted(ctx))
 	if r.hasEvicted || r.unwatched || r.tooMany {
 		err = errors.Join(err, r.findAbsent(ctx, from))

@@ -25,6 +25,8 @@ type Target struct {
 	Only selection.Keys
 	// DryRun drops all writes.
 	DryRun bool
+	// Limits tells which limits may evict the copied keys.
+	Limits Limits
 
 	lacking   map[int]error               // by database of the target; nil if the database exists
 	sent      map[string]*catalog.Catalog // see changeIndexes

@@ -96,6 +96,11 @@ func open(ctx context.Context, login client.Login, c *target.Quord, o Options) (
 	}
 	t.server = migrate.NewTarget(login, o.Only)
 	t.server.DryRun, t.server.Cluster = o.DryRun, c
+	if o.terms != nil {
+		t.server.Limits = migrate.NoLimits
+	} else if o.Keyspaces {
+		t.server.Limits = migrate.ClusterLimit
+	}
 	t.keys = &migrate.Mirror{
 		Replace: o.Replace, DeleteSurplus: o.DeleteSurplus,
 		Exclusive: o.terms != nil, OnlyCopies: o.terms != nil && o.terms.Earlier != nil,

@@ -47,6 +47,9 @@ func Connect(ctx context.Context, l client.Login) (*Quord, error) {
 	return q, nil
 }
 
+// ReportDelay is a little longer than the interval at which nodes report the sizes of their keyspaces.
+const ReportDelay = 1500 * time.Millisecond
+
 // dial connects to the first address, and learns those of the members. That of a member may lead to another cluster from here, for
 // example through a tunnel.
 func (q *Quord) dial(ctx context.Context) (ring admin.Ring, err error) {
