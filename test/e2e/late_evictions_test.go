@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -15,7 +16,7 @@ func TestAQuickCopyNoticesATooSmallLimit(t *testing.T) {
 		"keyspace": "QUORD.KEYSPACE SET PREFIX cache: MAXMEMORY-POLICY allkeys-lru MAXMEMORY 500kb",
 		"cluster":  "CONFIG SET maxmemory-policy allkeys-lru maxmemory 500kb",
 	} {
-		for _, way := range []string{"file", "server", "following import", "standby"} {
+		for _, way := range []string{"file", "interrupted", "server", "following import", "standby"} {
 			t.Run(name+"/"+way, func(t *testing.T) {
 				t.Parallel()
 				from, to, ctx := newSite(t), newSite(t), within(t, 3*time.Minute, "the copy")
@@ -31,6 +32,14 @@ func TestAQuickCopyNoticesATooSmallLimit(t *testing.T) {
 					file := filepath.Join(from.dest, "keys.jsonl")
 					expect(ctx, t, from.Node, 0, "exported", "export", file)
 					expect(ctx, t, to.Node, 1, "has evicted", "import", file)
+				case "interrupted": // while the import waits
+					fill()
+					copying := startCopying(ctx, t, []string{"import", "--from", from.Addr, "--addr", to.Addr})
+					until(ctx, t, func() bool { return !strings.Contains(to.db.Info(ctx, "stats").Val(), "evicted_keys:0") }, copying.output)
+					copying.signal(os.Interrupt)
+					if <-copying.ended; copying.ProcessState.Success() {
+						t.Errorf("the import succeeds:\n%s", copying.output())
+					}
 				case "server":
 					fill()
 					expect(ctx, t, to.Node, 1, "has evicted", "import", "--from", from.Addr)

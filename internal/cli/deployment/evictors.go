@@ -54,6 +54,7 @@ func (d *Deployment) EvictingLimit(ctx context.Context, m Master) (l admin.Limit
 		return l
 	}
 	if memory, _ := m.Info(ctx, "memory"); evicts(memory["maxmemory_policy"]) {
+		l.Counted = 100
 		l.MaxMemory, _ = strconv.ParseInt(memory["maxmemory"], 10, 64)
 		l.Bytes, _ = strconv.ParseInt(memory["used_memory_dataset"], 10, 64)
 	}

@@ -68,7 +68,9 @@ func (m *Migration) Follow(ctx context.Context) (err error) {
 		pause = max(renewEvery, time.Since(begin)) // a large key that always changes must not keep both servers busy
 	}
 	defer func() {
-		m.to.awaitEvictions(rest, m.p)
+		if err == nil {
+			m.to.awaitEvictions(rest, m.p)
+		}
 		evictions(rest, m.p)
 		if err != nil { // keys that the target evicts look like changes of the source
 			err = errors.Join(errors.Join(m.p.lacking...), err)

@@ -27,17 +27,17 @@ type File struct {
 
 // Import stores the keys, libraries and indexes of a file. It leaves out keys that have expired since they were written.
 func Import(ctx context.Context, from File, to *Target, p *Progress) error {
-	defer to.watchEvictions(ctx)(ctx, p)
-	defer to.awaitEvictions(ctx, p)
 	run := importFile
 	if to.DryRun && to.hasKeys {
 		run = compareFile
 	}
-	if err := run(ctx, from, to, p); err != nil {
-		return err
-	}
-	to.Only.Match.Warn(p.log)
-	return to.endFirstCopy(ctx)
+	return to.watched(ctx, p, func() error {
+		if err := run(ctx, from, to, p); err != nil {
+			return err
+		}
+		to.Only.Match.Warn(p.log)
+		return to.endFirstCopy(ctx)
+	})
 }
 
 // Origin returns the source for Target.Claim. It leaves out the file's size, because the user may mend a wrong line before continuing.

@@ -125,9 +125,7 @@ const (
 // Run copies the keys that differ. After a temporary error it begins again, and then only compares the keys that it has
 // copied already.
 func (m *Migration) Run(ctx context.Context) error {
-	defer m.to.watchEvictions(ctx)(ctx, m.p)
-	defer m.to.awaitEvictions(ctx, m.p)
-	return m.retry(ctx, func() error {
+	attempt := func() error {
 		masters, err := m.look(ctx)
 		if err != nil {
 			return err
@@ -136,7 +134,8 @@ func (m *Migration) Run(ctx context.Context) error {
 			return err
 		}
 		return m.conclude(ctx, masters)
-	})
+	}
+	return m.to.watched(ctx, m.p, func() error { return m.retry(ctx, attempt) })
 }
 
 // conclude ends a copy of these masters, unless others have taken their places.
