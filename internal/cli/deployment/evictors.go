@@ -49,6 +49,7 @@ func (d *Deployment) Caches(ctx context.Context, m Master) (caches []admin.Keysp
 }
 
 // EvictingLimit returns the maxmemory and the size of a cluster of Quord that has a policy of eviction, and otherwise zeros.
+// A failed INFO also gives zeros. One that succeeds always has both numbers, so parsing them cannot fail.
 func (d *Deployment) EvictingLimit(ctx context.Context, m Master) (l admin.Limit) {
 	if !m.quord || d.Sharded() {
 		return l

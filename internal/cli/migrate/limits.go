@@ -46,7 +46,8 @@ func (t *Target) awaitEvictions(ctx context.Context, p *Progress) {
 	}
 	mayEvict := func(l admin.Limit) bool { return l.Bytes > l.MaxMemory || l.Counted < 100 }
 	for begun, pause := time.Now(), target.ReportDelay; client.Pause(ctx, pause) == nil; pause = target.RetryPause {
-		if now, _ := t.evictingLimits(ctx); len(now) >= len(first) && !slices.ContainsFunc(now, mayEvict) { // a failed look has fewer
+		// If a request fails, limits are missing from the list, and the wait goes on.
+		if now, _ := t.evictingLimits(ctx); len(now) >= len(first) && !slices.ContainsFunc(now, mayEvict) {
 			return
 		}
 		if time.Since(begun) > evictionDelay {
@@ -56,7 +57,8 @@ func (t *Target) awaitEvictions(ctx context.Context, p *Progress) {
 	}
 }
 
-// evictingLimits returns the limits under which a cluster of Quord may evict keys of the selection. With hidden, it may have others.
+// evictingLimits returns the limits under which a cluster of Quord may evict keys of the selection.
+// hidden is set if the list may be incomplete, for example because the user may not list the keyspaces.
 func (t *Target) evictingLimits(ctx context.Context) (all []admin.Limit, hidden bool) {
 	if t.DryRun || t.Limits == NoLimits {
 		return nil, false
@@ -65,7 +67,7 @@ func (t *Target) evictingLimits(ctx context.Context) (all []admin.Limit, hidden 
 	if err != nil {
 		return nil, true
 	}
-	if quord, _ := masters[0].IsQuord(ctx); !quord {
+	if quord, _ := masters[0].IsQuord(ctx); !quord { // it fails only without INFO, and then no eviction could be seen
 		return nil, false
 	}
 	all = append(all, t.EvictingLimit(ctx, masters[0]))

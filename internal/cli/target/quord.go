@@ -17,6 +17,9 @@ import (
 // replyTimeout is longer than a cut with all its attempts, and than a node waits for a page.
 const replyTimeout = time.Minute
 
+// ReportDelay is a little longer than the interval at which nodes report the sizes of their keyspaces.
+const ReportDelay = 1500 * time.Millisecond
+
 // Quord is a connection to a cluster. If its node fails, it goes on with another member.
 type Quord struct {
 	// Patience is how long a command is tried again. Default: a minute.
@@ -46,9 +49,6 @@ func Connect(ctx context.Context, l client.Login) (*Quord, error) {
 	q.id = ring.Cluster
 	return q, nil
 }
-
-// ReportDelay is a little longer than the interval at which nodes report the sizes of their keyspaces.
-const ReportDelay = 1500 * time.Millisecond
 
 // dial connects to the first address, and learns those of the members. That of a member may lead to another cluster from here, for
 // example through a tunnel.
