@@ -94,9 +94,12 @@ func TestARepeatedPopHasNoDryRun(t *testing.T) {
 		w.must(leader, "RPUSH", "b", "job")
 		g := leader.Core().Replica(0)
 		before := g.LastIndex()
+		resume := leader.Pause() // so that one append has both pops; a second one may wait for the answer to the first
 		pops := []*sim.Call{others[0].Ask("RPOP", "a"), others[1].Ask("RPOP", "b")}
+		w.run(20 * time.Millisecond)
+		resume()
 		w.until(time.Second, "the entries of the pops", func() bool { return g.LastIndex() == before+2 })
-		resume := leader.Pause()
+		resume = leader.Pause()
 		w.until(time.Second, "their replication", func() bool {
 			return others[0].Core().Replica(0).LastIndex() == before+2 && others[1].Core().Replica(0).LastIndex() == before+2
 		})

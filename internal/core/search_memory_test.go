@@ -203,6 +203,7 @@ func TestIdleShardsGiveUpTheirDeadDocuments(t *testing.T) {
 	for ; len(c.large) > full*7/10; c.large = c.large[1:] {
 		c.must(c.nodes[0], "DEL", c.large[0])
 	}
+	c.run(time.Second) // deletions take memory, too, once they are indexed
 	for before := c.index(c.nodes[0], "large").Bytes; c.index(c.nodes[0], "large").Bytes > before*9/10; c.run(30 * time.Millisecond) {
 		c.must(c.nodes[0], "HSET", c.newKey("{other}"), "t", fmt.Sprint(c.next, strings.Repeat("x", 2000)))
 		if c.next > 5000 {

@@ -12,11 +12,18 @@ import (
 	"github.com/quorddb/quord/internal/sim"
 )
 
+// joinFollower adds a node outside the leader zones. Otherwise it might lead as soon as it has caught up. The world needs three zones.
+func (w *world) joinFollower() *sim.Machine {
+	zone := w.nodes[0].Core().Membership().Registry().Zone
+	w.change(w.nodes[0], leaderZones(zone(w.nodes[0].Node())+","+zone(w.nodes[1].Node())))
+	return w.join()
+}
+
 // A replica on a slow disk always lacks the entries of its last syncs. It must still become a voter and count as one, but only while it
 // keeps pace.
 func TestASlowReplicaOfABusyTabletCounts(t *testing.T) {
 	for _, seed := range []uint64{1406, 1407, 1408} {
-		w := newCluster(t, sim.Config{Seed: seed, Tablets: 1, Meanwhile: []driver.Meanwhile{driver.Turns}}, 2)
+		w := newCluster(t, sim.Config{Seed: seed, Tablets: 1, Zones: 3, Meanwhile: []driver.Meanwhile{driver.Turns}}, 2)
 		write := func(d time.Duration, done func(admin.Status) bool) (s admin.Status) {
 			for end := w.Now() + d; w.Now() < end; {
 				for range 50 {
@@ -30,7 +37,7 @@ func TestASlowReplicaOfABusyTabletCounts(t *testing.T) {
 			return s
 		}
 		healthy := func(s admin.Status) bool { return s.Healthy && s.Nodes.Up == 3 }
-		slow := w.join()
+		slow := w.joinFollower()
 		slow.SteadyDisk(200 * time.Millisecond)
 		if s := write(30*time.Second, healthy); !healthy(s) {
 			t.Fatalf("seed %d: the slow node does not become a replica: %q", seed, s.Why)
@@ -62,7 +69,7 @@ func TestTheProbesCountASlowReplica(t *testing.T) {
 				}
 				return p
 			}
-			w := newCluster(t, sim.Config{Seed: 1409, Tablets: 1, Paths: paths, Meanwhile: []driver.Meanwhile{driver.Turns}}, 2)
+			w := newCluster(t, sim.Config{Seed: 1409, Tablets: 1, Zones: 3, Paths: paths, Meanwhile: []driver.Meanwhile{driver.Turns}}, 2)
 			first, written := w.nodes[0], 0
 			writeUntil := func(what string, done func() bool) {
 				t.Helper()
@@ -81,7 +88,7 @@ func TestTheProbesCountASlowReplica(t *testing.T) {
 				writeUntil("an answer of the probe", func() bool { return ended })
 				return refusal == nil
 			}
-			slow := w.join()
+			slow := w.joinFollower()
 			slow.SteadyDisk(lag.disk)
 			writeUntil("the new node to be ready", func() bool { return slow.Core().Ready() == nil })
 			writeUntil("the first node to be expendable", expendable)
