@@ -78,8 +78,9 @@ func TestWhoRestsHearsThatItWasRemoved(t *testing.T) {
 func TestWritesDoNotWaitForAHangingTarget(t *testing.T) {
 	for _, at := range []string{"before the transfer", "during the transfer"} {
 		for seed := uint64(1); seed <= short.Choose[uint64](10, 1); seed++ {
-			w := grown(t, seed, 3, 3)
-			c := w.newClient(0)
+			w := born(t, seed, 3)
+			w.ordered = true
+			c := w.grow(3).newClient(0)
 			l, target := w.nodes[0], w.nodes[1]
 			told := false
 			w.hold = func(_, _ int, m *message) time.Duration {

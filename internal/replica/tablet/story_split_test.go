@@ -27,6 +27,7 @@ func newSplitWorld(t *testing.T, seed uint64, n, replicas int) (w, u *world, c *
 func TestSplit(t *testing.T) {
 	for seed := range uint64(20) {
 		w, u, c := newSplitWorld(t, seed, 3, 3)
+		w.ordered = true
 		w.keepSplitting()
 		w.until("the split is proposed", w.nodes[0].group.Splitting)
 		proposed := w.now

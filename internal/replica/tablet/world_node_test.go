@@ -464,6 +464,7 @@ func (n *node) work() {
 	n.turn.Applied()
 	n.flush(&n.early)
 	n.busy = true
+	n.openSplits()
 	boot, disk := n.boot, 20*time.Microsecond
 	if sync {
 		disk += 100*time.Microsecond + time.Duration(n.w.rng.Int64N(int64(2*time.Millisecond)))
@@ -502,7 +503,6 @@ func (n *node) persisted(pending kv.Pending) {
 	n.must(pending.Wait())
 	n.busy = false
 	n.turn.Persisted()
-	n.openSplits()
 	n.checkGroup()
 	after := n.after
 	n.after = nil

@@ -116,6 +116,7 @@ type common struct {
 	slowest     time.Duration
 	cut         map[[2]int]bool          // from, to
 	mute        bool                     // connections do not end when nodes are cut off
+	ordered     bool                     // messages keep their order, as on TCP; an overtaken one can cost a heartbeat's time
 	latest      map[[2]int]time.Duration // when the last message in flight arrives
 }
 
@@ -162,7 +163,12 @@ func born(t testing.TB, seed uint64, n int) *world {
 // grown returns a world with n nodes. The first ones have the replicas of the tablet, and node 0 leads.
 func grown(t testing.TB, seed uint64, n, replicas int) *world {
 	t.Helper()
-	w := born(t, seed, n)
+	return born(t, seed, n).grow(replicas)
+}
+
+// grow gives the first nodes a replica.
+func (w *world) grow(replicas int) *world {
+	w.Helper()
 	for i := range replicas {
 		w.targets = append(w.targets, i)
 	}
@@ -241,6 +247,9 @@ func (w *world) send(from, to int, fn func()) {
 	boot := w.nodes[to].boot
 	for range times {
 		delay := w.delay()
+		if w.ordered {
+			delay = max(delay, w.latest[[2]int{from, to}]-w.now)
+		}
 		w.latest[[2]int{from, to}] = max(w.latest[[2]int{from, to}], w.now+delay)
 		w.after(delay, func() {
 			// The connection ends with the receiving process, and all messages on it are lost.
