@@ -39,9 +39,12 @@ func (l *Loss) Why(name func(ident.NodeID) string) string {
 		text += "; these nodes have yet to catch up: " + names(l.Behind, name)
 	}
 	if len(l.Absent)+len(l.Behind) == 0 {
-		if l.Unrecoverable > 0 || l.System.Unrecoverable {
+		switch {
+		case l.Lost:
 			text += "; a majority of their replicas is gone for good, see `quord recover`"
-		} else {
+		case l.Unrecoverable > 0 || l.System.Unrecoverable:
+			text += "; too few other nodes have replicas: add a node, or wait until a new one has its replicas"
+		default:
 			text += "; replicas are being moved or a leader is being elected: try again in a few seconds"
 		}
 	}

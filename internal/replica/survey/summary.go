@@ -91,6 +91,8 @@ type Loss struct {
 	// Unrecoverable counts the tablets that would lose their majority for good if the node never returned: too many of
 	// their replicas are on it and on removed nodes.
 	Unrecoverable int
+	// Lost tells that a tablet or the system group has lost its majority for good already.
+	Lost bool
 	// System is the effect on the system group.
 	System Effect
 	// Absent lists the absent nodes that should return, and Behind the connected ones that have to catch up. Both begin
@@ -119,6 +121,7 @@ func (p *Summary) Without(node ident.NodeID, members []ident.NodeID) Loss {
 	effect := func(number uint32) Effect {
 		t := p.Tablet(number)
 		fate := p.effect(t, node, members)
+		l.Lost = l.Lost || fate.Unrecoverable && !t.majority(func(r *Replica) bool { return slices.Contains(members, r.Node) })
 		if fate.Leaderless || fate.LosesMajority {
 			p.helpers(t, node, members, back, behind)
 		}

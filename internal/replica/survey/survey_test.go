@@ -92,6 +92,11 @@ func TestWithout(t *testing.T) {
 		{"removed replicas may still be needed", 'A', "ABCD", "ABCD", []Tablet{parting, recorder("BCD")}, Loss{Tablets: 1, LosingMajority: 1}},
 		{"a learner is nobody's majority", 'D', "ABCD", "ABCD", []Tablet{learner, recorder("ABC")}, Loss{Tablets: 1}},
 		{
+			"the other replicas were removed", 'A', "A", "A",
+			[]Tablet{orphan(0, "ABC"), recorder("A")},
+			Loss{Tablets: 1, Leaderless: 1, Unrecoverable: 1, Lost: true, System: Effect{LosesMajority: true, Unrecoverable: true}},
+		},
+		{
 			"the only replica", 'A', "AB", "AB",
 			[]Tablet{led(0, "A"), recorder("AB")},
 			Loss{Tablets: 1, LosingMajority: 1, Unrecoverable: 1, System: Effect{LosesMajority: true, Unrecoverable: true}},
@@ -160,6 +165,8 @@ func TestWords(t *testing.T) {
 		{Loss{Tablets: 8, LosingMajority: 1}, "try again in a few seconds", ""},
 		{Loss{Tablets: 8, LosingMajority: 1, Behind: []Help{{node('C'), 1}}}, "have yet to catch up: C", ""},
 		{Loss{Tablets: 8, Unrecoverable: 1}, "too few replicas", ""},
+		{Loss{Tablets: 8, LosingMajority: 1, Unrecoverable: 1}, "with this node; too few other nodes have replicas", ""},
+		{Loss{Tablets: 8, Leaderless: 1, Unrecoverable: 1, Lost: true}, "no leader; a majority of their replicas is gone for good", ""},
 	} {
 		if got := c.loss.Why(name); !strings.Contains(got, c.why) || c.why == "" && got != "" {
 			t.Errorf("%+v: %q, want %q", c.loss, got, c.why)
