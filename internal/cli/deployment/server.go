@@ -41,7 +41,12 @@ func (s *Server) Explain(ctx context.Context, err error) error { return s.client
 
 // Info returns the fields of a section of INFO.
 func (s *Server) Info(ctx context.Context, section string) (map[string]string, error) {
-	reply, err := s.Do(ctx, "INFO", section)
+	return s.info(ctx, []any{section})
+}
+
+// info is like Info for several sections, which Redis 6 refuses.
+func (s *Server) info(ctx context.Context, sections []any) (map[string]string, error) {
+	reply, err := s.Do(ctx, append([]any{"INFO"}, sections...)...)
 	text, _ := reply.(string)
 	fields := map[string]string{}
 	for line := range strings.Lines(text) {

@@ -13,7 +13,7 @@ const evictionsEvery = 10 * time.Second
 // alarm tells of a follower's trouble when it happens, so that the user can mend it before the writers wait for the cut-over.
 type alarm struct {
 	p         *Progress
-	evictions func(context.Context, *Progress) // see Target.watchEvictions; nil after it has found some
+	evictions *evictionWatch // nil after it has found some
 	askAt     time.Time
 	told      map[string]bool // up to maxRefusals lines
 }
@@ -21,12 +21,10 @@ type alarm struct {
 // ring prints the trouble in the Progress that is new, and resets it. The last comparison finds the trouble again that is left.
 func (a *alarm) ring(ctx context.Context) {
 	if a.evictions != nil && time.Now().After(a.askAt) {
-		known := len(a.p.lacking)
-		a.evictions(ctx, a.p)
-		a.askAt = time.Now().Add(evictionsEvery)
-		if len(a.p.lacking) > known {
+		if evicted, _ := a.evictions.report(ctx, a.p); evicted { // only the last look must be complete
 			a.evictions = nil
 		}
+		a.askAt = time.Now().Add(evictionsEvery)
 	}
 	for _, reason := range a.p.lacking {
 		a.tell(reason.Error())

@@ -36,6 +36,9 @@ type follower struct {
 // have missed a notification. At the end it compares what servers do not announce (cutover.go). Follow returns an error
 // if programs still write to the source.
 func (m *Migration) Follow(ctx context.Context) (err error) {
+	if err := m.to.checkLimitsVisible(ctx); err != nil {
+		return err
+	}
 	f := follower{Migration: m, feed: newFeed(m.from.Keys, m.p.log)}
 	rest := context.WithoutCancel(ctx) // the end of ctx interrupts no command
 	defer f.feed.close(rest)
@@ -69,12 +72,11 @@ func (m *Migration) Follow(ctx context.Context) (err error) {
 	}
 	defer func() {
 		if err == nil {
-			m.to.awaitEvictions(rest, m.p)
+			evictions.conclude(rest, m.p)
+			return
 		}
-		evictions(rest, m.p)
-		if err != nil { // keys that the target evicts look like changes of the source
-			err = errors.Join(errors.Join(m.p.lacking...), err)
-		}
+		evictions.report(rest, m.p) // keys that the target evicts look like changes of the source
+		err = errors.Join(errors.Join(m.p.lacking...), err)
 	}()
 	return m.retry(rest, func() error { return f.finish(rest) })
 }

@@ -73,6 +73,9 @@ func (r *Mirror) Open(ctx context.Context, cluster string, to *Target, p *Progre
 	if r.m, err = toTarget(ctx, r.name, to, p); err != nil {
 		return err
 	}
+	if err := to.checkLimitsVisible(ctx); err != nil {
+		return err
+	}
 	for database := range record.Databases {
 		if to.Only.HasDatabase(database) {
 			r.databases = append(r.databases, database)
@@ -186,7 +189,7 @@ func (r *Mirror) Compare(ctx context.Context, from keycopy.Private) (err error) 
 	m.p.reset()
 	clear(r.refused)
 	clear(r.evictions)
-	maps.Copy(r.evictions, m.to.evicted(ctx))
+	maps.Copy(r.evictions, m.to.evicted(ctx).Keys)
 	r.tooMany, r.hasEvicted, r.unwatched, r.surplus = false, false, false, 0
 	for _, step := range []func(context.Context, keycopy.Private) error{
 		r.removeGone, r.findSurplus, r.compareKeys, r.compareLibraries, r.compareIndexes,

@@ -85,7 +85,7 @@ func (r *Mirror) Retry(ctx context.Context, from keycopy.Private) error {
 
 // LookForEvictions warns if the target has begun to evict keys.
 func (r *Mirror) LookForEvictions(ctx context.Context) {
-	if counts := r.m.to.evicted(ctx); len(counts) > 0 { // otherwise a later look tells
+	if counts := r.m.to.evicted(ctx).Keys; len(counts) > 0 { // otherwise a later look tells
 		r.noteEvictions(counts)
 	}
 }
@@ -152,12 +152,12 @@ func (r *Mirror) Finish(ctx context.Context, from keycopy.Private) error {
 	for _, k := range slices.SortedFunc(maps.Keys(r.refused), byName) {
 		err = errors.Join(err, r.m.p.refuse(ctx, k.database, k.name, r.refused[k]))
 	}
-	r.m.to.awaitEvictions(ctx, r.m.p)
-	r.noteEvictions(r.m.to.evicted(ctx))
-	if r.hasEvicted || r.unwatched || r.tooMany {
+	full, unsettled := r.m.to.awaitLimits(ctx)
+	r.noteEvictions(r.m.to.evicted(ctx).Keys)
+	if full || r.hasEvicted || r.unwatched || r.tooMany {
 		err = errors.Join(err, r.findAbsent(ctx, from))
 	}
-	return errors.Join(r.m.p.Missing(), err, r.m.release(ctx))
+	return errors.Join(r.m.p.Missing(), unsettled, err, r.m.release(ctx))
 }
 
 // findAbsent counts the further keys that the target lacks. The evicted keys may be those of others, or deleted by now. It copies none

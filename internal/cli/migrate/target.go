@@ -4,10 +4,9 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
+	"sync/atomic"
 	"time"
 
-	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/cli/client"
 	"github.com/quorddb/quord/internal/cli/keycopy"
 	"github.com/quorddb/quord/internal/cli/pattern"
@@ -33,6 +32,7 @@ type Target struct {
 	claim     *claim                      // nil unless a first copy is under way
 	hasKeys   bool                        // a dry run has found keys of the selection
 	rehearsal *scratch.Server             // gets the keys in the dry run of a file, or is nil
+	sentBytes atomic.Int64                // of all commands that write
 }
 
 // NewTarget returns the target behind the address of a login. It does not connect yet.
@@ -115,57 +115,6 @@ func (t *Target) Keys(ctx context.Context) (int64, error) {
 	return t.count(ctx, databases)
 }
 
-// watchEvictions returns the function that tells a Progress if the target has evicted keys meanwhile. An eviction is no error of a write.
-func (t *Target) watchEvictions(ctx context.Context) (report func(context.Context, *Progress)) {
-	before, wasSafe := t.evicted(ctx), t.evictsOnlyOthers(ctx)
-	return func(ctx context.Context, p *Progress) {
-		if wasSafe && t.evictsOnlyOthers(ctx) {
-			return
-		}
-		for addr, n := range t.evicted(ctx) {
-			earlier, known := before[addr]
-			if n < earlier { // the server has restarted
-				earlier = 0
-			}
-			if known && n > earlier {
-				p.lack(fmt.Errorf("%s has evicted %s during the import, so some may be missing: raise maxmemory, and repeat it with --replace",
-					addr, plural(n-earlier, "key")))
-			}
-		}
-	}
-}
-
-// evictsOnlyOthers reports whether the target is a cluster of Quord in which no policy of eviction covers a key of the selection.
-func (t *Target) evictsOnlyOthers(ctx context.Context) bool {
-	if t.Only.All() || t.DryRun {
-		return false
-	}
-	masters, err := t.Masters(ctx)
-	if err != nil {
-		return false
-	}
-	caches, known := t.Caches(ctx, masters[0])
-	return known && !slices.ContainsFunc(caches, func(k admin.Keyspace) bool { return selection.AreaOf(k.DB, k.Prefix).Overlaps(t.Only.Area()) })
-}
-
-// evicted returns the numbers of evicted keys of the servers that tell them. Each node of Quord counts those of the tablets that it leads.
-func (t *Target) evicted(ctx context.Context) map[string]int64 {
-	if t.DryRun || ctx.Err() != nil {
-		return nil
-	}
-	masters, _ := t.Masters(ctx) // the import reports such an error
-	counts := map[string]int64{}
-	for _, m := range masters {
-		for _, s := range t.Evictors(ctx, m) {
-			info, _ := s.Info(ctx, "stats")
-			if n, err := strconv.ParseInt(info["evicted_keys"], 10, 64); err == nil {
-				counts[s.Addr] = n
-			}
-		}
-	}
-	return counts
-}
-
 // begin makes a cluster refuse the writes that earlier attempts to import the same source may have left at a stalled node. A pipe
 // has no name, so only the mark of the role fences its writes.
 func (t *Target) begin(ctx context.Context, source string) error {
@@ -198,7 +147,23 @@ func (t *Target) write(ctx context.Context, database int, commands [][]any) ([]a
 	if err := t.beginFirstCopy(ctx); err != nil {
 		return nil, err
 	}
+	t.sentBytes.Add(sizeOf(commands))
 	return t.Write(ctx, database, commands)
+}
+
+// sizeOf returns the bytes of the texts in commands.
+func sizeOf(commands [][]any) (n int64) {
+	for _, command := range commands {
+		for _, word := range command {
+			switch word := word.(type) {
+			case string:
+				n += int64(len(word))
+			case []byte:
+				n += int64(len(word))
+			}
+		}
+	}
+	return n
 }
 
 // copiedSet returns a set in the last of n databases. n is 0 if their number is unknown.

@@ -57,6 +57,7 @@ type Keeper struct {
 	// due is when Tick has something to do.
 	due     time.Duration
 	members int
+	evicts  bool
 
 	cluster     evictor
 	clusterSize quota.Size  // of the tablets led here
@@ -109,10 +110,15 @@ func (k *Keeper) Next() time.Duration { return k.due }
 
 func (k *Keeper) active() bool { return k.cluster.limit > 0 || len(k.keyspaces) > 0 }
 
+// Evicts reports whether a limit has a policy of eviction, even if a restore suspends it at present.
+func (k *Keeper) Evicts() bool { return k.evicts }
+
 // Adopt adopts the limits of a new registry. wall is the time in milliseconds since 1970. If it returns true, the caller calls Measure for
 // all tablets.
 func (k *Keeper) Adopt(s Settings, wall int64) (changed bool) {
+	k.evicts = false
 	limit := func(bytes int64, p eviction.Policy, a admin.Allowance) int64 {
+		k.evicts = k.evicts || bytes > 0 && p.Order != eviction.Never
 		if a.NoEviction || p.Order == eviction.Never {
 			return 0
 		}
