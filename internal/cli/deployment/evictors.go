@@ -22,8 +22,8 @@ type Limits struct {
 	Caches []admin.Keyspace
 }
 
-// EvictingLimits returns the limits of a master that is Quord. A user who may not read them gets none if the cluster has none, and
-// otherwise ErrHiddenLimits.
+// EvictingLimits returns the limits of a master that is Quord. If the user may not read the limits, it returns ErrHiddenLimits,
+// unless the cluster never evicts.
 func (d *Deployment) EvictingLimits(ctx context.Context, m Master) (l Limits, err error) {
 	c := d.withMaps(m)
 	defer c.Close()
@@ -55,7 +55,7 @@ func (d *Deployment) EvictingLimits(ctx context.Context, m Master) (l Limits, er
 	}
 }
 
-// figures returns sections of the INFO of a node of Quord. A node whose disk hangs has zeros there, and no id of its cluster.
+// figures returns sections of a Quord node's INFO. It fails if the node's disk hangs: such a node reports zeros and an empty cluster id.
 func (s *Server) figures(ctx context.Context, sections ...any) (map[string]string, error) {
 	info, err := s.info(ctx, append(sections, "replication"))
 	if err == nil && info["master_replid"] == "" {
@@ -64,7 +64,7 @@ func (s *Server) figures(ctx context.Context, sections ...any) (map[string]strin
 	return info, err
 }
 
-// Evictions is what the servers of a deployment tell of their evictions at one moment.
+// Evictions holds the eviction counters of all servers at one moment.
 type Evictions struct {
 	// Keys holds the numbers of evicted keys by address. Each node of Quord counts those of the tablets that it leads.
 	Keys map[string]int64
