@@ -96,3 +96,27 @@ func TestAnImportSeesTheEvictionsOfAFarNode(t *testing.T) {
 	must(t, client(t, leader).Do(ctx, "QUORD.KEYSPACE", "SET", "PREFIX", "cache:", "MAXMEMORY", "500kb", "MAXMEMORY-POLICY", "allkeys-lru").Err())
 	expect(ctx, t, other, 1, "evict", "import", cacheFile(t, 32, 16<<10))
 }
+
+// Ending the policy does not bring back the keys that another node has evicted.
+func TestAnImportRemembersEvictionsAfterThePolicyHasEnded(t *testing.T) {
+	t.Parallel()
+	from, to, ctx := newSite(t), newCluster(t, cluster.Config{Nodes: 3, Tablets: 1}), within(t, 3*time.Minute, "the import")
+	leader, other, err := to.Leader(ctx, "cache:0")
+	must(t, err)
+	db := client(t, leader)
+	must(t, db.Do(ctx, "CONFIG", "SET", "maxmemory", "300kb", "maxmemory-policy", "allkeys-lru").Err())
+	follower := startFollowing(ctx, t, "import", "--from", from.Addr, "--addr", other.Addr)
+	follower.await(ctx, "changes are followed", 1)
+	expect(ctx, t, from.Node, 0, "imported 32 keys", "import", cacheFile(t, 32, 16<<10))
+	until(ctx, t, func() bool { return !strings.Contains(db.Info(ctx, "stats").Val(), "evicted_keys:0") }, follower.output)
+	must(t, db.Do(ctx, "CONFIG", "SET", "maxmemory", "0", "maxmemory-policy", "noeviction").Err())
+	follower.failsAtInterrupt("has evicted")
+}
+
+// The node that answers at --addr is not asked again at its advertised address, which a tunnel may not lead to.
+func TestAnImportNeedsNoAdvertisedAddressOfItsOwnNode(t *testing.T) {
+	t.Parallel()
+	to, ctx := newSite(t, "--advertise", "127.0.0.2"), within(t, 3*time.Minute, "the import")
+	to.do(ctx, t, "CONFIG SET maxmemory 700kb maxmemory-policy allkeys-lru")
+	expect(ctx, t, to.Node, 0, "imported 32 keys", "import", cacheFile(t, 32, 16<<10))
+}

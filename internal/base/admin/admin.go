@@ -12,8 +12,8 @@ type Ring struct {
 	Tablets  int     `json:"tablets"`
 	Nodes    []Node  `json:"nodes"`
 	Upgrade  Upgrade `json:"upgrade"`
-	// Evicts tells that the cluster or a keyspace has a maxmemory with a policy of eviction.
-	Evicts bool `json:"evicts"`
+	// NeverEvicts tells that neither the cluster nor a keyspace has a maxmemory with a policy of eviction.
+	NeverEvicts bool `json:"never_evicts"`
 	// TabletList describes all tablets, if the request asks for them: tablets that are being split first, then the
 	// largest and the busiest ones.
 	TabletList []Tablet `json:"tablet_list"`

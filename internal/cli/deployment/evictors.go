@@ -1,9 +1,11 @@
 package deployment
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,6 +22,8 @@ type Limits struct {
 	// Whole is the maxmemory of the cluster, or nil.
 	Whole  *admin.Limit
 	Caches []admin.Keyspace
+
+	members []admin.Node // nil if the cluster has no such limit
 }
 
 // EvictingLimits returns the limits of a master that is Quord. If the user may not read the limits, it returns ErrHiddenLimits,
@@ -41,18 +45,21 @@ func (d *Deployment) EvictingLimits(ctx context.Context, m Master) (l Limits, er
 			return l, err
 		}
 	}
-	if unlisted == nil && untold == nil {
+	hidden := unlisted != nil || untold != nil
+	if !hidden && l.Whole == nil && len(l.Caches) == 0 {
 		return l, nil
 	}
 	var ring admin.Ring
 	switch err := c.Ask(ctx, &ring, "QUORD.RING"); {
 	case isBarred(err):
 		return l, fmt.Errorf("%w: give it +quord.ring", ErrHiddenLimits)
-	case err == nil && ring.Evicts:
-		return l, fmt.Errorf("%w under its limits: give it +info +quord.keyspace|list", ErrHiddenLimits)
-	default:
+	case err != nil, hidden && ring.NeverEvicts:
 		return l, err
+	case hidden:
+		return l, fmt.Errorf("%w under its limits: give it +info +quord.keyspace|list", ErrHiddenLimits)
 	}
+	l.members = ring.Nodes
+	return l, nil
 }
 
 // figures returns sections of a Quord node's INFO. It fails if the node's disk hangs: such a node reports zeros and an empty cluster id.
@@ -64,63 +71,96 @@ func (s *Server) figures(ctx context.Context, sections ...any) (map[string]strin
 	return info, err
 }
 
-// Evictions holds the eviction counters of all servers at one moment.
-type Evictions struct {
-	// Keys holds the numbers of evicted keys by address. Each node of Quord counts those of the tablets that it leads.
-	Keys map[string]int64
-	// Runs holds the run ids of the nodes of Quord. A restart begins the count again.
-	Runs map[string]string
-	// Unasked is the reason why a server that may evict keys is missing, or nil.
-	Unasked error
+// Counter is the number of keys that one process has evicted. Each node of Quord counts those of the tablets that it leads.
+type Counter struct {
+	Addr string
+	Run  string // the run id of a node of Quord, which a restart changes
+	Keys int64
+	// Late is set by Since if the server was not asked at the earlier look. Keys may then include older evictions.
+	Late bool
 }
 
-// Evictions asks the masters. In a cluster of Quord with a policy of eviction, it also asks the other members.
-func (d *Deployment) Evictions(ctx context.Context) Evictions {
+// Evictions holds the eviction counters of all servers at one moment.
+type Evictions struct {
+	// Counters has the nodes of Quord by their ids, because a proxy may lead to any of them. It has other servers by their addresses.
+	Counters map[string]Counter
+	// Unasked is the reason why a server that may evict keys is missing, or nil.
+	Unasked error
+	// RedisEvicts tells that a server other than Quord has a limit with a policy of eviction.
+	RedisEvicts bool
+
+	members []admin.Node
+}
+
+// Evictions asks the masters. It also asks the other members of a cluster of Quord that has a policy of eviction, or had one before.
+func (d *Deployment) Evictions(ctx context.Context, before Evictions) Evictions {
 	masters, err := d.Masters(ctx)
-	e := Evictions{Keys: map[string]int64{}, Runs: map[string]string{}, Unasked: err}
-	note := func(s *Server, info map[string]string, err error) {
-		if n, untold := strconv.ParseInt(info["evicted_keys"], 10, 64); untold == nil {
-			e.Keys[s.Addr], e.Runs[s.Addr] = n, info["run_id"]
-		} else if err != nil && !isBarred(err) {
-			e.Unasked = err
-		}
-	}
+	e := Evictions{Counters: map[string]Counter{}, Unasked: err, members: before.members}
 	for _, m := range masters {
-		if !m.quord {
-			info, err := m.Info(ctx, "stats")
-			note(m.Server, info, err)
+		if m.quord {
+			e.askCluster(ctx, d, m)
 			continue
 		}
-		others, err := d.otherEvictors(ctx, m)
-		if err != nil {
-			e.Unasked = err
-		}
-		for _, s := range append(others, m.Server) {
-			info, err := s.figures(ctx, "server", "stats")
-			note(s, info, err)
-		}
+		stats, err := m.Info(ctx, "stats")
+		e.note(m.Addr, m.Addr, stats, err)
+		memory, _ := m.Info(ctx, "memory") // the error of the stats is noted
+		e.RedisEvicts = e.RedisEvicts || memory["maxmemory"] != "0" && evicts(memory["maxmemory_policy"])
 	}
 	return e
 }
 
-// otherEvictors returns the other members of a master's cluster that are up, if it may have a policy of eviction. An error tells
-// that further ones may evict keys.
-func (d *Deployment) otherEvictors(ctx context.Context, m Master) (all []*Server, err error) {
-	if l, err := d.EvictingLimits(ctx, m); d.Sharded() || err == nil && l.Whole == nil && len(l.Caches) == 0 {
-		return nil, nil
+func (e *Evictions) askCluster(ctx context.Context, d *Deployment, m Master) {
+	ask := func(s *Server) {
+		info, err := s.figures(ctx, "server", "stats", "quord")
+		e.note(info["node_id"], s.Addr, info, err)
 	}
-	c := d.withMaps(m)
-	defer c.Close()
-	var ring admin.Ring
-	err = c.Ask(ctx, &ring, "QUORD.RING")
-	for _, n := range ring.Nodes {
-		switch {
-		case n.Addr == m.Addr:
-		case n.State == "up", n.State == "joining", n.State == "leaving":
-			all = append(all, d.server(n.Addr))
+	ask(m.Server)
+	if l, err := d.EvictingLimits(ctx, m); err != nil {
+		e.Unasked = err
+	} else if l.members != nil {
+		e.members = l.members
+	}
+	for _, n := range e.members {
+		if _, asked := e.Counters[n.ID]; asked || !slices.Contains([]string{"up", "joining", "leaving"}, n.State) {
+			continue
+		}
+		ask(d.server(n.Addr))
+		if _, asked := e.Counters[n.ID]; !asked {
+			e.Unasked = cmp.Or(e.Unasked, fmt.Errorf("%s is not the node %s", n.Addr, n.ID))
 		}
 	}
-	return all, err
+}
+
+func (e *Evictions) note(id, addr string, info map[string]string, err error) {
+	if n, untold := strconv.ParseInt(info["evicted_keys"], 10, 64); untold == nil && id != "" {
+		e.Counters[id] = Counter{Addr: addr, Run: info["run_id"], Keys: n}
+	} else if err != nil && !isBarred(err) {
+		e.Unasked = err
+	}
+}
+
+// Since returns the servers that have evicted keys since an earlier look, with the numbers of these keys. gap is the reason why further
+// evictions may have gone unseen, or nil.
+func (e Evictions) Since(before Evictions) (evicted []Counter, gap error) {
+	if unasked := cmp.Or(e.Unasked, before.Unasked); unasked != nil {
+		gap = fmt.Errorf("a server has not told its evictions: %w", unasked)
+	}
+	for id, earlier := range before.Counters {
+		if now, known := e.Counters[id]; !known || now.Run != earlier.Run || now.Keys < earlier.Keys {
+			gap = cmp.Or(gap, fmt.Errorf("%s has gone or restarted", earlier.Addr))
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(e.Counters)) {
+		now := e.Counters[id]
+		earlier, known := before.Counters[id]
+		if now.Run == earlier.Run && now.Keys >= earlier.Keys {
+			now.Keys -= earlier.Keys
+		}
+		if now.Late = !known; now.Keys > 0 {
+			evicted = append(evicted, now)
+		}
+	}
+	return evicted, gap
 }
 
 // withMaps returns a client of a master that speaks RESP3, and so can read maps.

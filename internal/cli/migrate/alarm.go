@@ -21,7 +21,7 @@ type alarm struct {
 // ring prints the trouble in the Progress that is new, and resets it. The last comparison finds the trouble again that is left.
 func (a *alarm) ring(ctx context.Context) {
 	if a.evictions != nil && time.Now().After(a.askAt) {
-		if evicted, _ := a.evictions.report(ctx, a.p); evicted { // only the last look must be complete
+		if a.evictions.report(ctx, a.p) {
 			a.evictions = nil
 		}
 		a.askAt = time.Now().Add(evictionsEvery)

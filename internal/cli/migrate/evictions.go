@@ -1,12 +1,12 @@
 package migrate
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"maps"
+	"io"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/quorddb/quord/internal/base/admin"
@@ -38,10 +38,10 @@ const (
 
 // watched runs a copy, and tells p if the target may have evicted keys during it, or may do so after it.
 func (t *Target) watched(ctx context.Context, p *Progress, run func() error) error {
-	if err := t.checkLimitsVisible(ctx); err != nil {
+	w, err := t.watchEvictions(ctx)
+	if err != nil {
 		return err
 	}
-	w := t.watchEvictions(ctx)
 	if err := run(); err != nil {
 		w.report(ctx, p)
 		return err
@@ -50,20 +50,86 @@ func (t *Target) watched(ctx context.Context, p *Progress, run func() error) err
 	return nil
 }
 
-// checkLimitsVisible returns an error if the user could not see evictions. The copy itself reports other errors.
-func (t *Target) checkLimitsVisible(ctx context.Context) error {
-	if _, err := t.evictingLimits(ctx); errors.Is(err, deployment.ErrHiddenLimits) {
-		return fmt.Errorf("%s: %w", t.Name(), err)
-	}
-	return nil
+// evictionWatch compares the counters of a target with those at the start of a copy.
+type evictionWatch struct {
+	to        *Target
+	before    deployment.Evictions
+	wasSafe   bool // see Target.evictsOnlyOthers
+	unlimited bool // at the start, no limit of Quord could evict the copied keys
+
+	evicted []deployment.Counter // at the latest look that found any
+	gap     error                // at the latest look; see deployment.Evictions.Since
 }
 
-// awaitLimits follows the last write. Redis evicts during a write, but Quord only after its nodes have learnt of the excess. So it waits
-// until the data fits all limits, and otherwise returns an error. full tells that the data may have reached one of them before.
-func (t *Target) awaitLimits(ctx context.Context) (full bool, err error) {
-	if limits, err := t.evictingLimits(ctx); err == nil && len(limits) == 0 {
+// watchEvictions fails if the user could not see evictions. The copy itself reports other errors.
+func (t *Target) watchEvictions(ctx context.Context) (*evictionWatch, error) {
+	limits, err := t.evictingLimits(ctx)
+	if errors.Is(err, deployment.ErrHiddenLimits) {
+		return nil, fmt.Errorf("%s: %w", t.Name(), err)
+	}
+	w := &evictionWatch{to: t, wasSafe: t.evictsOnlyOthers(ctx), unlimited: err == nil && len(limits) == 0}
+	if !t.DryRun {
+		w.before = t.Evictions(ctx, deployment.Evictions{})
+	}
+	return w, nil
+}
+
+// look asks for the counters, and reports whether keys were evicted since the start.
+func (w *evictionWatch) look(ctx context.Context) bool {
+	if w.gap = nil; !w.to.DryRun && ctx.Err() == nil && (!w.wasSafe || !w.to.evictsOnlyOthers(ctx)) {
+		var evicted []deployment.Counter
+		if evicted, w.gap = w.to.Evictions(ctx, w.before).Since(w.before); len(evicted) > 0 {
+			w.evicted = evicted
+		}
+	}
+	return len(w.evicted) > 0
+}
+
+// settle is the look after the last write. It returns an error if the target may evict keys later. full tells that the data may have
+// reached a limit.
+func (w *evictionWatch) settle(ctx context.Context, log io.Writer) (full bool, err error) {
+	full, err = w.awaitLimits(ctx, log)
+	w.look(ctx)
+	return full || w.before.RedisEvicts, err
+}
+
+// report is like look, and tells p of the evictions.
+func (w *evictionWatch) report(ctx context.Context, p *Progress) bool {
+	defer w.tell(p)
+	return w.look(ctx)
+}
+
+func (w *evictionWatch) tell(p *Progress) {
+	for _, c := range w.evicted {
+		when := "during the import"
+		if c.Late {
+			when = "before or during the import"
+		}
+		p.lack(fmt.Errorf("%s has evicted %s %s, so some may be missing: raise maxmemory, and repeat it with --replace",
+			c.Addr, plural(c.Keys, "key"), when))
+	}
+}
+
+// conclude ends an import. It tells p if keys were evicted, or may be.
+func (w *evictionWatch) conclude(ctx context.Context, p *Progress) {
+	switch full, err := w.settle(ctx, p.log); {
+	case len(w.evicted) > 0:
+		w.tell(p)
+	case err != nil:
+		p.lack(err)
+	case w.gap != nil && full:
+		p.lack(fmt.Errorf("%s may have evicted copied keys, which --dry-run would name: %w", w.to.Name(), w.gap))
+	}
+}
+
+// awaitLimits waits until the data fits all limits, and otherwise returns an error. Redis evicts during a write, but Quord only after
+// its nodes have learnt of the excess. full tells that the data may have reached a limit before.
+func (w *evictionWatch) awaitLimits(ctx context.Context, log io.Writer) (full bool, err error) {
+	t := w.to
+	if limits, err := t.evictingLimits(ctx); len(limits) == 0 && (err == nil || w.unlimited && !errors.Is(err, deployment.ErrHiddenLimits)) {
 		return false, nil
 	}
+	explain := sync.OnceFunc(func() { fmt.Fprintf(log, "quord: waiting to see whether %s evicts copied keys\n", t.Name()) })
 	for begun, pause := time.Now(), target.ReportDelay; ; pause = target.RetryPause {
 		if err := client.Pause(ctx, pause); err != nil {
 			return true, err
@@ -77,23 +143,14 @@ func (t *Target) awaitLimits(ctx context.Context) (full bool, err error) {
 			err = errors.New("a keyspace is not counted yet: see `quord keyspace list`, and then repeat the command with --replace")
 		}
 		if err == nil {
-			return slices.ContainsFunc(limits, t.mayHaveFilled), nil
+			// Evictions end near the limit, unless they have taken a huge key.
+			return slices.ContainsFunc(limits, func(l admin.Limit) bool { return l.Bytes+t.sizes.largestKey() > l.MaxMemory/2 }), nil
 		}
 		if time.Since(begun) > patience || errors.Is(err, deployment.ErrHiddenLimits) {
 			return true, fmt.Errorf("%s may still evict copied keys: %w", t.Name(), err)
 		}
+		explain()
 	}
-}
-
-// mayHaveFilled reports whether a limit may have evicted keys. Evictions end near the limit, unless they have taken a huge key.
-func (t *Target) mayHaveFilled(l admin.Limit) bool {
-	return l.Bytes > l.MaxMemory/2 || l.Bytes+t.sentBytes.Load() > l.MaxMemory
-}
-
-// isQuord reports whether the target is known to be a cluster of Quord.
-func (t *Target) isQuord(ctx context.Context) bool {
-	_, quord, _ := t.quordNode(ctx)
-	return quord
 }
 
 // quordNode returns the first master, and whether it is Quord.
@@ -144,59 +201,37 @@ func (t *Target) evictsOnlyOthers(ctx context.Context) bool {
 	return err == nil && limits.Whole == nil && !slices.ContainsFunc(limits.Caches, t.overlaps)
 }
 
-// evicted returns the present counts of the target.
-func (t *Target) evicted(ctx context.Context) deployment.Evictions {
-	if t.DryRun || ctx.Err() != nil {
-		return deployment.Evictions{}
-	}
-	return t.Evictions(ctx)
+// keySizes estimates the size of the largest key from the commands that write. The parts of a key follow each other.
+type keySizes struct {
+	mu              sync.Mutex
+	name            string
+	latest, largest int64
 }
 
-// evictionWatch compares the counts of a target with those at the start of an import.
-type evictionWatch struct {
-	to      *Target
-	before  deployment.Evictions
-	wasSafe bool // see Target.evictsOnlyOthers
-}
-
-func (t *Target) watchEvictions(ctx context.Context) *evictionWatch {
-	return &evictionWatch{to: t, before: t.evicted(ctx), wasSafe: t.evictsOnlyOthers(ctx)}
-}
-
-// report tells p if the target has evicted keys. unseen is the reason why the counts may lack some evictions, or nil.
-func (w *evictionWatch) report(ctx context.Context, p *Progress) (evicted bool, unseen error) {
-	if w.wasSafe && w.to.evictsOnlyOthers(ctx) {
-		return false, nil
-	}
-	now := w.to.evicted(ctx)
-	for addr, n := range now.Keys {
-		earlier, known := w.before.Keys[addr]
-		if n < earlier || known && now.Runs[addr] != w.before.Runs[addr] { // the server has restarted
-			earlier = 0
+func (s *keySizes) add(commands [][]any) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, command := range commands {
+		if len(command) < 3 {
+			continue
 		}
-		if known && n > earlier {
-			evicted = true
-			p.lack(fmt.Errorf("%s has evicted %s during the import, so some may be missing: raise maxmemory, and repeat it with --replace",
-				addr, plural(n-earlier, "key")))
+		if name, _ := command[1].(string); name != s.name {
+			s.name, s.latest = name, 0
 		}
+		for _, word := range command[2:] {
+			switch word := word.(type) {
+			case string:
+				s.latest += int64(len(word))
+			case []byte:
+				s.latest += int64(len(word))
+			}
+		}
+		s.largest = max(s.largest, s.latest)
 	}
-	if unasked := cmp.Or(now.Unasked, w.before.Unasked); unasked != nil {
-		return evicted, fmt.Errorf("a server has not told its evictions: %w", unasked)
-	}
-	if now.Runs != nil && w.to.isQuord(ctx) && !maps.Equal(now.Runs, w.before.Runs) {
-		return evicted, errors.New("a node has come, gone or restarted during the import")
-	}
-	return evicted, nil
 }
 
-// conclude follows the last write. It tells p if keys were evicted, or may be.
-func (w *evictionWatch) conclude(ctx context.Context, p *Progress) {
-	full, unsettled := w.to.awaitLimits(ctx)
-	switch evicted, unseen := w.report(ctx, p); {
-	case evicted:
-	case unsettled != nil:
-		p.lack(unsettled)
-	case unseen != nil && (full || !w.to.isQuord(ctx)):
-		p.lack(fmt.Errorf("%s may have evicted copied keys, which --dry-run would name: %w", w.to.Name(), unseen))
-	}
+func (s *keySizes) largestKey() int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.largest
 }

@@ -36,14 +36,14 @@ type follower struct {
 // have missed a notification. At the end it compares what servers do not announce (cutover.go). Follow returns an error
 // if programs still write to the source.
 func (m *Migration) Follow(ctx context.Context) (err error) {
-	if err := m.to.checkLimitsVisible(ctx); err != nil {
+	evictions, err := m.to.watchEvictions(ctx)
+	if err != nil {
 		return err
 	}
 	f := follower{Migration: m, feed: newFeed(m.from.Keys, m.p.log)}
 	rest := context.WithoutCancel(ctx) // the end of ctx interrupts no command
 	defer f.feed.close(rest)
 	m.unsure.keys = map[changedKey]struct{}{}
-	evictions := m.to.watchEvictions(ctx)
 	if err := m.retry(ctx, func() error { return f.compare(ctx) }); err != nil {
 		return err
 	}

@@ -69,11 +69,11 @@ func AbandonFirstCopy(ctx context.Context, login client.Login, cluster string) e
 // Open prepares the copy of the keys of a cluster. The caller calls Close, also after an error.
 func (r *Mirror) Open(ctx context.Context, cluster string, to *Target, p *Progress) (err error) {
 	r.name = archivePrefix + cluster
-	r.missing = missing{refused: map[changedKey]error{}, named: map[changedKey]bool{}, evictions: map[string]int64{}}
+	r.missing = missing{refused: map[changedKey]error{}, named: map[changedKey]bool{}}
 	if r.m, err = toTarget(ctx, r.name, to, p); err != nil {
 		return err
 	}
-	if err := to.checkLimitsVisible(ctx); err != nil {
+	if r.evictions, err = to.watchEvictions(ctx); err != nil {
 		return err
 	}
 	for database := range record.Databases {
@@ -188,9 +188,11 @@ func (r *Mirror) Compare(ctx context.Context, from keycopy.Private) (err error) 
 	}
 	m.p.reset()
 	clear(r.refused)
-	clear(r.evictions)
-	maps.Copy(r.evictions, m.to.evicted(ctx).Keys)
-	r.tooMany, r.hasEvicted, r.unwatched, r.surplus = false, false, false, 0
+	evictions, err := m.to.watchEvictions(ctx)
+	if err != nil {
+		return err
+	}
+	r.evictions, r.tooMany, r.hasEvicted, r.surplus = evictions, false, false, 0
 	for _, step := range []func(context.Context, keycopy.Private) error{
 		r.removeGone, r.findSurplus, r.compareKeys, r.compareLibraries, r.compareIndexes,
 	} {

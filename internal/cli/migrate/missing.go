@@ -21,9 +21,8 @@ type missing struct {
 
 	refusedIndexes error // at their latest copy
 
-	evictions  map[string]int64 // by server, at the latest look
-	hasEvicted bool             // since the latest comparison began
-	unwatched  bool             // since then, a server may have evicted keys while it was not asked, or did not answer
+	evictions  *evictionWatch // since the latest comparison began
+	hasEvicted bool           // since then
 }
 
 // maxRefused bounds the refused keys that a Mirror remembers, and sends again. If there are more, Finish compares all keys.
@@ -85,26 +84,16 @@ func (r *Mirror) Retry(ctx context.Context, from keycopy.Private) error {
 
 // LookForEvictions warns if the target has begun to evict keys.
 func (r *Mirror) LookForEvictions(ctx context.Context) {
-	if counts := r.m.to.evicted(ctx).Keys; len(counts) > 0 { // otherwise a later look tells
-		r.noteEvictions(counts)
-	}
+	r.evictions.look(ctx)
+	r.noteEvictions()
 }
 
-// noteEvictions takes the counts of one look. The other nodes of a cluster are among them only while they are up, and a policy evicts.
-func (r *Mirror) noteEvictions(counts map[string]int64) {
-	for addr := range r.evictions {
-		if _, told := counts[addr]; !told {
-			r.unwatched = true
-		}
-	}
-	for addr, n := range counts {
-		before, known := r.evictions[addr]
-		r.unwatched = r.unwatched || !known && n > 0
-		if known && n != before && n > 0 && !r.hasEvicted { // a restart begins the count again
+func (r *Mirror) noteEvictions() {
+	for _, c := range r.evictions.evicted {
+		if !c.Late && !r.hasEvicted {
 			r.hasEvicted = true
-			r.logf("warning: %s evicts keys, so copies may be missing: raise its maxmemory, and repeat the command with --replace", addr)
+			r.logf("warning: %s evicts keys, so copies may be missing: raise its maxmemory, and repeat the command with --replace", c.Addr)
 		}
-		r.evictions[addr] = n
 	}
 }
 
@@ -152,9 +141,9 @@ func (r *Mirror) Finish(ctx context.Context, from keycopy.Private) error {
 	for _, k := range slices.SortedFunc(maps.Keys(r.refused), byName) {
 		err = errors.Join(err, r.m.p.refuse(ctx, k.database, k.name, r.refused[k]))
 	}
-	full, unsettled := r.m.to.awaitLimits(ctx)
-	r.noteEvictions(r.m.to.evicted(ctx).Keys)
-	if full || r.hasEvicted || r.unwatched || r.tooMany {
+	w := r.evictions
+	full, unsettled := w.settle(ctx, r.m.p.log)
+	if r.noteEvictions(); len(w.evicted) > 0 || w.gap != nil && (full || !w.unlimited) || r.tooMany {
 		err = errors.Join(err, r.findAbsent(ctx, from))
 	}
 	return errors.Join(r.m.p.Missing(), unsettled, err, r.m.release(ctx))

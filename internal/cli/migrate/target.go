@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/quorddb/quord/internal/cli/client"
@@ -32,7 +31,7 @@ type Target struct {
 	claim     *claim                      // nil unless a first copy is under way
 	hasKeys   bool                        // a dry run has found keys of the selection
 	rehearsal *scratch.Server             // gets the keys in the dry run of a file, or is nil
-	sentBytes atomic.Int64                // of all commands that write
+	sizes     keySizes
 }
 
 // NewTarget returns the target behind the address of a login. It does not connect yet.
@@ -147,23 +146,8 @@ func (t *Target) write(ctx context.Context, database int, commands [][]any) ([]a
 	if err := t.beginFirstCopy(ctx); err != nil {
 		return nil, err
 	}
-	t.sentBytes.Add(sizeOf(commands))
+	t.sizes.add(commands)
 	return t.Write(ctx, database, commands)
-}
-
-// sizeOf returns the bytes of the texts in commands.
-func sizeOf(commands [][]any) (n int64) {
-	for _, command := range commands {
-		for _, word := range command {
-			switch word := word.(type) {
-			case string:
-				n += int64(len(word))
-			case []byte:
-				n += int64(len(word))
-			}
-		}
-	}
-	return n
 }
 
 // copiedSet returns a set in the last of n databases. n is 0 if their number is unknown.
