@@ -52,8 +52,9 @@ func TestAnElectionOnASlowNetworkEnds(t *testing.T) {
 // Two replicas that campaign at the same time, as happens on a slow network, do not split the vote: the one with the
 // better rank is normally elected in two rounds. If it dies meanwhile, the other one does not wait for it.
 func TestTheNextInLineIsElected(t *testing.T) {
+	const elections = 400
 	others := 0
-	for seed := uint64(1); seed <= 40; seed++ {
+	for seed := uint64(1); seed <= elections; seed++ {
 		w := grown(t, seed, 3, 3)
 		w.pass(3 * time.Second)
 		delay := 800 * time.Millisecond
@@ -66,8 +67,8 @@ func TestTheNextInLineIsElected(t *testing.T) {
 			others++
 		}
 	}
-	if others > 2 { // without yielding 22 of these 40; with it 3 of 440, because a vote may already be on its way
-		t.Errorf("%d of 40 elections are not won by the next in line", others)
+	if others > elections/20 { // without yielding about half; with it 3 %, because a vote may already be on its way
+		t.Errorf("%d of %d elections are not won by the next in line", others, elections)
 	}
 	for seed := uint64(1); seed <= 20; seed++ {
 		w := grown(t, seed, 5, 5)
