@@ -78,9 +78,9 @@ func TestTheOnlyReplicaShowsNothingBeforeItsSync(t *testing.T) {
 	n := w.nodes[0]
 	w.run(15 * time.Second) // until the fast path is on
 	w.change(n, registry.Command{SetParameters: &registry.SetParameters{Values: map[string]string{"notify-keyspace-events": "K$"}}})
-	const rounds = 8
+	const leastRounds, mostRounds = 8, 64
 	lost := 0
-	for round := range uint64(rounds) {
+	for round := uint64(0); round < leastRounds || lost == 0 && round < mostRounds; round++ {
 		w.cutDuringSync(n, round+1)
 		n.Start()
 		if w.run(15 * time.Second); strings.Contains(w.must(n, "GET", "k"), "before") {

@@ -24,7 +24,7 @@ func TestAFollowerWithReadersIsOneMessageBehind(t *testing.T) {
 	const writes = 30
 	for seed := uint64(1); seed <= 5; seed++ {
 		w, c := quiescentWorld(t, seed)
-		w.readers = map[int]bool{1: true}
+		w.ordered, w.readers = true, map[int]bool{1: true} // the probe after an overtaken append looks like a notice
 		notices := countNotices(w)
 		for i := range writes {
 			c.do("INCR", key("n"))
@@ -40,6 +40,7 @@ func TestAFollowerWithReadersIsOneMessageBehind(t *testing.T) {
 		w.readers = nil
 		c.do("INCR", key("n"))
 		w.until("all rest", w.quiescent)
+		w.pass(10 * time.Millisecond) // so does the probe after a late answer to a heartbeat
 		clear(notices)
 		c.do("INCR", key("n"))
 		w.until("all rest again", w.quiescent)
