@@ -20,6 +20,16 @@ func TestADeathInAYoungFarRingIsNoViolation(t *testing.T) {
 	}
 }
 
+// At the end of this world, a pipeline is under way whose requests take 35 s, one after the other.
+func TestALongPipelineInAFarWorldEnds(t *testing.T) {
+	res := newRun(t, Options{
+		Config: Config{Seed: 355526725, Quiet: true}.Apart(sec, false), Nodes: 4, Transactors: 2, Mix: newMix(t, "swarm"), Length: time.Minute,
+	})
+	if len(res.Violations) > 0 {
+		t.Errorf("violations: %v\nfaults: %v", res.Violations, res.Faults)
+	}
+}
+
 // Once its lists are complete, a far ring must survive a death too.
 func TestADeathInAFarRingIsJudged(t *testing.T) {
 	r := prepare(Options{Config: Config{Seed: 1, Quiet: true}.Apart(sec, false), Nodes: 3, Length: 35 * sec}.withDefaults())

@@ -472,7 +472,12 @@ func (l *Load) judge(k *keyHistory, o *op, q *Call, i int) {
 // Stop ends the load and waits for the last replies.
 func (l *Load) Stop() {
 	l.open = false
-	if !l.w.Until(l.w.replyTimeout()+longestWait+sec, l.idle) && len(l.w.violations) == 0 {
+	// In a far world, the requests of one pipeline together take longer than a reply may. Each of them has its own bound.
+	var travel time.Duration
+	for _, m := range l.w.machines {
+		travel = max(travel, pipelineLength*commandTrips*l.w.path(l.w.machines[0], m).RoundTrip)
+	}
+	if !l.w.Until(l.w.replyTimeout()+longestWait+sec+travel, l.idle) && len(l.w.violations) == 0 {
 		l.w.violate("clients still wait for an answer")
 	}
 }

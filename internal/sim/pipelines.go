@@ -56,6 +56,8 @@ const (
 	pipelineKeys   = 8
 	pipelineLength = 10 // commands, at most
 	pipelineThink  = 200 * ms
+	// commandTrips is the number of round trips for an average command of a pipeline: two requests, each to a leader and its followers.
+	commandTrips = 4
 	// pipelineDelay bounds the time between the planning and the sending of a pipeline, in which a tablet may be split.
 	pipelineDelay = 200 * ms
 
