@@ -37,7 +37,8 @@ func (d *Deployment) EvictingLimits(ctx context.Context, m Master) (l Limits, er
 	info, untold := m.figures(ctx, "memory")
 	if evicts(info["maxmemory_policy"]) {
 		l.Whole = &admin.Limit{Counted: 100}
-		l.Whole.MaxMemory, _ = strconv.ParseInt(info["maxmemory"], 10, 64) // the section always has both numbers
+		// A section with a policy always has both numbers, so parsing them cannot fail.
+		l.Whole.MaxMemory, _ = strconv.ParseInt(info["maxmemory"], 10, 64)
 		l.Whole.Bytes, _ = strconv.ParseInt(info["used_memory_dataset"], 10, 64)
 	}
 	for _, err := range []error{unlisted, untold} {

@@ -16,8 +16,9 @@ import (
 	"github.com/quorddb/quord/internal/cli/target"
 )
 
-// An eviction is no error of a write. So a copy succeeds only after it has seen that the data fits the limits of the target, and that
-// no key was evicted on the way. If it cannot see that, it fails.
+// An eviction is no error of a write. So a copy waits until the data fits the limits of the target, and compares the servers' counters
+// of evictions with those at its start. A missing counter is a failure only if the data ends above half of a limit.
+// A Redis that denies INFO shows no counter and no limit, so its evictions stay unseen.
 
 // Limits tells which limits of a cluster hold during a copy.
 type Limits int
@@ -57,8 +58,8 @@ type evictionWatch struct {
 	wasSafe   bool // see Target.evictsOnlyOthers
 	unlimited bool // at the start, no limit of Quord could evict the copied keys
 
-	evicted []deployment.Counter // at the latest look that found any
-	gap     error                // at the latest look; see deployment.Evictions.Since
+	evicted []deployment.Counter // the servers that have evicted keys; a later look without any keeps them
+	gap     error                // why the latest look may have missed evictions, or nil
 }
 
 // watchEvictions fails if the user could not see evictions. The copy itself reports other errors.
@@ -85,8 +86,8 @@ func (w *evictionWatch) look(ctx context.Context) bool {
 	return len(w.evicted) > 0
 }
 
-// settle is the look after the last write. It returns an error if the target may evict keys later. full tells that the data may have
-// reached a limit.
+// settle follows the last write: it waits for the limits, and asks for the counters. It returns an error if the target may evict keys
+// later. full tells that the data may have reached a limit.
 func (w *evictionWatch) settle(ctx context.Context, log io.Writer) (full bool, err error) {
 	full, err = w.awaitLimits(ctx, log)
 	w.look(ctx)
