@@ -205,7 +205,7 @@ func do(ctx context.Context, client *redis.Client, in input) (output, error) {
 // trade sets both keys of a pair in a transaction that returns their old values.
 func trade(ctx context.Context, client *redis.Client, in input) (output, error) {
 	var old [2]*redis.StatusCmd
-	_, err := client.TxPipelined(ctx, func(p redis.Pipeliner) error {
+	err := transact(ctx, client, func(p redis.Pipeliner) error {
 		for i, key := range []string{in.key, partner(in.key)} {
 			old[i] = p.SetArgs(ctx, key, in.value, redis.SetArgs{Get: true})
 		}
@@ -227,17 +227,27 @@ func exchange(ctx context.Context, client *redis.Client, in input) (seen output,
 		if err != nil {
 			return err
 		}
-		_, err = tx.TxPipelined(ctx, func(p redis.Pipeliner) error {
+		return transact(ctx, tx, func(p redis.Pipeliner) error {
 			p.Set(ctx, keys[0], in.value, 0)
 			p.Set(ctx, keys[1], in.value, 0)
 			return nil
 		})
-		return err
 	}, keys...)
 	if errors.Is(err, redis.TxFailedErr) {
 		return output{changed: true}, nil
 	}
 	return seen, err
+}
+
+// transact runs a transaction. If the server has refused to queue a command, it returns the reason for that instead of EXECABORT.
+func transact(ctx context.Context, client redis.Cmdable, queue func(redis.Pipeliner) error) error {
+	commands, err := client.TxPipelined(ctx, queue)
+	for _, c := range commands {
+		if redis.IsExecAbortError(err) && c.Err() != nil {
+			err = c.Err()
+		}
+	}
+	return err
 }
 
 func found(value string, err error) (output, error) {

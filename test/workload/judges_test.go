@@ -76,6 +76,19 @@ func TestJudgesKnowLossWhenTheySeeIt(t *testing.T) {
 	}
 }
 
+// Redis refuses to queue a command while it loads its data, or is full. Such a transaction has not run, and that is no wrong reply.
+func TestARefusedTransactionIsNotApplied(t *testing.T) {
+	short.Skip(t, short.Program)
+	nodes := NewNodes(newRedis(t, "--maxmemory", "1").addr)
+	defer nodes.Close()
+	client, _ := nodes.At(0)
+	for _, v := range []verb{tradeBoth, watchBoth} {
+		if _, err := do(t.Context(), client, input{key: "{k}a", verb: v, value: "1"}); OutcomeOf(err) != NotApplied {
+			t.Errorf("%v: %v", v, err)
+		}
+	}
+}
+
 func awaitIncrements(ctx context.Context, t *testing.T, c *Counters, n int64) {
 	t.Helper()
 	tick := time.NewTicker(5 * time.Millisecond)
