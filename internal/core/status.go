@@ -33,6 +33,7 @@ func (c *Core) RingInfo() admin.Ring {
 	s := c.members.Registry().Settings()
 	out := admin.Ring{Cluster: c.members.Cluster().String(), Replicas: s.Replicas, Tablets: len(c.tablets), Nodes: []admin.Node{}, TabletList: []admin.Tablet{}}
 	out.Upgrade, out.NeverEvicts = upgrade.Describe(c.members.Registry(), c.statusOf), !c.limit.keeper.Evicts()
+	out.LimitChanges = c.members.Registry().LimitChanges()
 	c.updatePlacement()
 	members := c.members.Registry().Members()
 	first := make(map[ident.NodeID]ring.ID, len(members))

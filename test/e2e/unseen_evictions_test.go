@@ -3,13 +3,16 @@ package e2e
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/freeport"
 	"github.com/quorddb/quord/test/cluster"
 	"github.com/quorddb/quord/test/links"
+	"github.com/redis/go-redis/v9"
 )
 
 // cacheFile returns a file with keys cache:N of a size.
@@ -46,6 +49,27 @@ func TestAnImportNeedsTheRightsToSeeEvictions(t *testing.T) {
 	to.do(ctx, t, "QUORD.KEYSPACE DELETE PREFIX cache:", "CONFIG SET maxmemory 1gb maxmemory-policy allkeys-lru")
 	run("", 1, "give it +info +quord.keyspace|list")
 	run(" +info +quord.keyspace|list", 0, "imported 32 keys")
+}
+
+// Redis shows its limit and its evictions only in INFO.
+func TestAnImportIntoRedisNeedsINFO(t *testing.T) {
+	t.Parallel()
+	ctx, file := within(t, 3*time.Minute, "the imports"), cacheFile(t, 256, 16<<10)
+	addr, err := freeport.Addr()
+	must(t, err)
+	server, err := cluster.StartRedis(ctx, addr, t.TempDir(), "--maxmemory", "3mb", "--maxmemory-policy", "allkeys-lru")
+	must(t, err)
+	t.Cleanup(func() { must(t, server.Kill()) })
+	db := redis.NewClient(&redis.Options{Addr: addr})
+	defer db.Close()
+	must(t, db.Do(ctx, "ACL", "SETUSER", "team", "on", ">secret", "~*", "+@all", "-@dangerous").Err())
+	args := []string{"import", file, "--addr", "redis://team:secret@" + addr}
+	expect(ctx, t, nil, 1, "give it +info", args...)
+	if n, err := db.DBSize(ctx).Result(); n > 0 || err != nil {
+		t.Errorf("the refused import has stored %d keys: %v", n, err)
+	}
+	must(t, db.Do(ctx, "ACL", "SETUSER", "team", "+info").Err())
+	expect(ctx, t, nil, 1, "has evicted", args...)
 }
 
 // A volatile policy finds no key to evict, so the data stays above the limit. The import cannot tell that from evictions that begin late.
@@ -111,6 +135,79 @@ func TestAnImportRemembersEvictionsAfterThePolicyHasEnded(t *testing.T) {
 	until(ctx, t, func() bool { return !strings.Contains(db.Info(ctx, "stats").Val(), "evicted_keys:0") }, follower.output)
 	must(t, db.Do(ctx, "CONFIG", "SET", "maxmemory", "0", "maxmemory-policy", "noeviction").Err())
 	follower.failsAtInterrupt("has evicted")
+}
+
+// An import from a pipe looks at the target only at its start and its end. In between, another node evicts keys, and the traces vanish.
+func TestAnImportNoticesEvictionsWhoseTracesHaveGone(t *testing.T) {
+	t.Parallel()
+	const whole, cache = "CONFIG SET maxmemory 300kb maxmemory-policy allkeys-lru", "QUORD.KEYSPACE SET PREFIX cache: MAXMEMORY 300kb MAXMEMORY-POLICY allkeys-lru"
+	for name, c := range map[string]struct {
+		before, on, off string
+		restarts        bool
+		args            []string
+		text            string // empty if nothing is evicted
+	}{
+		"on and off": {on: whole, off: "CONFIG SET maxmemory-policy noeviction", text: "a policy of eviction was set meanwhile"},
+		"on and off for the selection": {
+			on: cache, off: "QUORD.KEYSPACE DELETE PREFIX cache:", args: []string{"--match", "cache:*"}, text: "a policy of eviction was set meanwhile",
+		},
+		"on and off for a team": {
+			on: cache, off: "QUORD.KEYSPACE DELETE PREFIX cache:", args: []string{"--user", "team", "--password", "secret"}, text: "a policy of eviction was set meanwhile",
+		},
+		"on and off beside another cache": {
+			before: "QUORD.KEYSPACE SET PREFIX other: MAXMEMORY 1gb MAXMEMORY-POLICY allkeys-lru",
+			on:     cache, off: "QUORD.KEYSPACE DELETE PREFIX cache:", args: []string{"--match", "cache:*"}, text: "has evicted",
+		},
+		"raised after a restart": {before: "CONFIG SET maxmemory 1gb maxmemory-policy allkeys-lru", on: whole, off: "CONFIG SET maxmemory 1gb", restarts: true, text: "evicted"},
+		"a reset of the counts":  {before: whole, off: "CONFIG RESETSTAT", text: "has evicted"},
+		"raised in time":         {before: "CONFIG SET maxmemory 5mb maxmemory-policy allkeys-lru", off: "CONFIG SET maxmemory 1gb"},
+		"ended in time":          {before: "CONFIG SET maxmemory 5mb maxmemory-policy allkeys-lru", off: "CONFIG SET maxmemory 0"},
+		"set with much room":     {on: "CONFIG SET maxmemory 1gb maxmemory-policy allkeys-lru"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			to, ctx := newCluster(t, cluster.Config{Nodes: 3, Tablets: 1}), within(t, 3*time.Minute, "the import")
+			leader, other, err := to.Leader(ctx, "cache:0")
+			must(t, err)
+			db := client(t, leader)
+			send := func(command string) {
+				t.Helper()
+				var words []any
+				for word := range strings.FieldsSeq(command) {
+					words = append(words, word)
+				}
+				if len(words) > 0 {
+					must(t, db.Do(ctx, words...).Err())
+				}
+			}
+			send("ACL SETUSER team on >secret ~* +@all -@dangerous")
+			send(c.before)
+			binary, err := cluster.Binary()
+			must(t, err)
+			var said strings.Builder
+			piped := exec.CommandContext(ctx, binary, append([]string{"import", "-", "--addr", other.Addr}, c.args...)...)
+			piped.Stdout, piped.Stderr = &said, &said
+			in, err := piped.StdinPipe()
+			must(t, err)
+			must(t, piped.Start())
+			lines, err := os.ReadFile(cacheFile(t, 256, 16<<10))
+			must(t, err)
+			_, err = in.Write(lines)
+			must(t, err)
+			send(c.on)
+			until(ctx, t, func() bool { return c.text == "" || !strings.Contains(db.Info(ctx, "stats").Val(), "evicted_keys:0") }, func() string { return "no evictions" })
+			send(c.off)
+			if c.restarts {
+				must(t, leader.Kill())
+				must(t, leader.Start())
+				must(t, leader.WaitReady(ctx))
+			}
+			must(t, in.Close())
+			if err := piped.Wait(); (err == nil) != (c.text == "") || !strings.Contains(said.String(), c.text) {
+				t.Errorf("%v: %s", err, &said)
+			}
+		})
+	}
 }
 
 // The node that answers at --addr is not asked again at its advertised address, which a tunnel may not lead to.

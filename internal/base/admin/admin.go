@@ -14,9 +14,18 @@ type Ring struct {
 	Upgrade  Upgrade `json:"upgrade"`
 	// NeverEvicts tells that neither the cluster nor a keyspace has a maxmemory with a policy of eviction.
 	NeverEvicts bool `json:"never_evicts"`
+	// LimitChanges lets a client notice limits that have come and gone between two of its requests.
+	LimitChanges LimitChanges `json:"limit_changes"`
 	// TabletList describes all tablets, if the request asks for them: tablets that are being split first, then the
 	// largest and the busiest ones.
 	TabletList []Tablet `json:"tablet_list"`
+}
+
+// LimitChanges holds the latest revisions of the registry in which any limit with a policy of eviction has ended, or was raised.
+// They are 0 if there is none, and before format 8.
+type LimitChanges struct {
+	Ended  uint64 `json:"ended"`
+	Raised uint64 `json:"raised"`
 }
 
 // Tablet describes a tablet, as its leader sees it. Nodes are given by their ids.

@@ -20,6 +20,7 @@ var (
 	DryRuns         = define(eight, "The leader answers a write that changes nothing like a read, without a log entry.")
 	UrgentRequests  = define(eight, "The rest of a pipeline that has waited long passes the queue of the coordinator, also from another node.")
 	CountedRepeats  = define(eight, "A regular expression in a JSON path cannot escape the limits of work and memory by nested counts.")
+	LimitChanges    = define(eight, "An import notices if a limit that evicts is raised or ended while it runs.")
 )
 
 // The rules of format 7.

@@ -14,17 +14,22 @@ import (
 	"github.com/quorddb/quord/internal/cli/client"
 )
 
-// ErrHiddenLimits means that the user lacks the rights to see whether a cluster evicts keys.
-var ErrHiddenLimits = errors.New("the user cannot see whether the cluster evicts keys")
+// ErrHiddenLimits means that the user lacks the rights to see whether a server evicts keys.
+var ErrHiddenLimits = errors.New("the user cannot see whether keys are evicted")
 
 // Limits are the limits of a cluster of Quord that have a policy of eviction. Their MaxMemory may be 0.
 type Limits struct {
 	// Whole is the maxmemory of the cluster, or nil.
 	Whole  *admin.Limit
 	Caches []admin.Keyspace
+	// Changes tells of the limits that the cluster had before.
+	Changes admin.LimitChanges
 
 	members []admin.Node // nil if the cluster has no such limit
 }
+
+// Any reports whether the cluster has such a limit, and the user sees all of them. Only then does Evictions ask all members.
+func (l Limits) Any() bool { return l.members != nil }
 
 // EvictingLimits returns the limits of a master that is Quord. If the user may not read the limits, it returns ErrHiddenLimits,
 // unless the cluster never evicts.
@@ -46,21 +51,29 @@ func (d *Deployment) EvictingLimits(ctx context.Context, m Master) (l Limits, er
 			return l, err
 		}
 	}
-	hidden := unlisted != nil || untold != nil
-	if !hidden && l.Whole == nil && len(l.Caches) == 0 {
-		return l, nil
-	}
 	var ring admin.Ring
-	switch err := c.Ask(ctx, &ring, "QUORD.RING"); {
-	case isBarred(err):
+	if err := c.Ask(ctx, &ring, "QUORD.RING"); isBarred(err) {
 		return l, fmt.Errorf("%w: give it +quord.ring", ErrHiddenLimits)
-	case err != nil, hidden && ring.NeverEvicts:
+	} else if err != nil {
 		return l, err
-	case hidden:
-		return l, fmt.Errorf("%w under its limits: give it +info +quord.keyspace|list", ErrHiddenLimits)
 	}
-	l.members = ring.Nodes
+	l.Changes = ring.LimitChanges
+	switch hidden := unlisted != nil || untold != nil; {
+	case hidden && !ring.NeverEvicts:
+		return l, fmt.Errorf("%w under the cluster's limits: give it +info +quord.keyspace|list", ErrHiddenLimits)
+	case !hidden && (l.Whole != nil || len(l.Caches) > 0):
+		l.members = ring.Nodes
+	}
 	return l, nil
+}
+
+// CheckCounters returns ErrHiddenLimits if a master denies INFO. It is for servers other than Quord, which show their evictions only there.
+func (d *Deployment) CheckCounters(ctx context.Context) error {
+	masters, err := d.Masters(ctx)
+	if i := slices.IndexFunc(masters, func(m Master) bool { return m.Version == "" }); i >= 0 {
+		return fmt.Errorf("%w at %s: give it +info", ErrHiddenLimits, masters[i].Addr)
+	}
+	return err
 }
 
 // figures returns sections of a Quord node's INFO. It fails if the node's disk hangs: such a node reports zeros and an empty cluster id.
@@ -133,7 +146,8 @@ func (e *Evictions) askCluster(ctx context.Context, d *Deployment, m Master) {
 }
 
 func (e *Evictions) note(id, addr string, info map[string]string, err error) {
-	if n, untold := strconv.ParseInt(info["evicted_keys"], 10, 64); untold == nil && id != "" {
+	count := cmp.Or(info["evicted_since_start"], info["evicted_keys"]) // Quord's own field survives CONFIG RESETSTAT
+	if n, untold := strconv.ParseInt(count, 10, 64); untold == nil && id != "" {
 		e.Counters[id] = Counter{Addr: addr, Run: info["run_id"], Keys: n}
 	} else if err != nil && !isBarred(err) {
 		e.Unasked = err

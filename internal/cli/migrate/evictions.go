@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,8 +18,8 @@ import (
 )
 
 // An eviction is no error of a write. So a copy waits until the data fits the limits of the target, and compares the servers' counters
-// of evictions with those at its start. A missing counter is a failure only if the data ends above half of a limit.
-// A Redis that denies INFO shows no counter and no limit, so its evictions stay unseen.
+// of evictions with those at its start. A missing counter is a failure only if the data may have reached a limit: if it ends above half of
+// one, or if a limit was raised or ended meanwhile.
 
 // Limits tells which limits of a cluster hold during a copy.
 type Limits int
@@ -54,35 +55,52 @@ func (t *Target) watched(ctx context.Context, p *Progress, run func() error) err
 // evictionWatch compares the counters of a target with those at the start of a copy.
 type evictionWatch struct {
 	to        *Target
+	start     limitView
 	before    deployment.Evictions
-	wasSafe   bool // see Target.evictsOnlyOthers
 	unlimited bool // at the start, no limit of Quord could evict the copied keys
 
-	evicted []deployment.Counter // the servers that have evicted keys; a later look without any keeps them
-	gap     error                // why the latest look may have missed evictions, or nil
+	evicted   []deployment.Counter // the servers that have evicted keys; a later look without any keeps them
+	gap       error                // why the latest look may have missed evictions, or nil
+	maybeFull bool                 // the present limits cannot prove that the data has always had room
+	ended     bool                 // a limit has ended since the start, and may have covered any key
 }
 
 // watchEvictions fails if the user could not see evictions. The copy itself reports other errors.
 func (t *Target) watchEvictions(ctx context.Context) (*evictionWatch, error) {
-	limits, err := t.evictingLimits(ctx)
+	start, err := t.viewLimits(ctx)
 	if errors.Is(err, deployment.ErrHiddenLimits) {
 		return nil, fmt.Errorf("%s: %w", t.Name(), err)
 	}
-	w := &evictionWatch{to: t, wasSafe: t.evictsOnlyOthers(ctx), unlimited: err == nil && len(limits) == 0}
+	w := &evictionWatch{to: t, start: start, unlimited: err == nil && len(start.evicting) == 0}
 	if !t.DryRun {
 		w.before = t.Evictions(ctx, deployment.Evictions{})
 	}
+	w.maybeFull = w.before.RedisEvicts
 	return w, nil
 }
 
 // look asks for the counters, and reports whether keys were evicted since the start.
 func (w *evictionWatch) look(ctx context.Context) bool {
-	if w.gap = nil; !w.to.DryRun && ctx.Err() == nil && (!w.wasSafe || !w.to.evictsOnlyOthers(ctx)) {
-		var evicted []deployment.Counter
-		if evicted, w.gap = w.to.Evictions(ctx, w.before).Since(w.before); len(evicted) > 0 {
-			w.evicted = evicted
-		}
+	if w.gap = nil; w.to.DryRun || ctx.Err() != nil {
+		return len(w.evicted) > 0
 	}
+	limits, err := w.to.viewLimits(ctx)
+	if err == nil {
+		w.ended = limits.Changes.Ended != w.start.Changes.Ended
+		w.maybeFull = w.maybeFull || limits.Changes != w.start.Changes
+	}
+	if w.start.onlyOthers && limits.onlyOthers && !w.ended {
+		return len(w.evicted) > 0
+	}
+	now := w.to.Evictions(ctx, w.before)
+	evicted, gap := now.Since(w.before)
+	if !w.start.Any() && (limits.Any() || w.ended) { // then only one node was asked at the start
+		gap = cmp.Or(gap, errors.New("a policy of eviction was set meanwhile"))
+	}
+	if len(evicted) > 0 {
+		w.evicted = evicted
+	}
+	w.gap, w.maybeFull = gap, w.maybeFull || now.RedisEvicts
 	return len(w.evicted) > 0
 }
 
@@ -91,7 +109,7 @@ func (w *evictionWatch) look(ctx context.Context) bool {
 func (w *evictionWatch) settle(ctx context.Context, log io.Writer) (full bool, err error) {
 	full, err = w.awaitLimits(ctx, log)
 	w.look(ctx)
-	return full || w.before.RedisEvicts, err
+	return full || w.maybeFull, err
 }
 
 // report is like look, and tells p of the evictions.
@@ -127,7 +145,7 @@ func (w *evictionWatch) conclude(ctx context.Context, p *Progress) {
 // its nodes have learnt of the excess. full tells that the data may have reached a limit before.
 func (w *evictionWatch) awaitLimits(ctx context.Context, log io.Writer) (full bool, err error) {
 	t := w.to
-	if limits, err := t.evictingLimits(ctx); len(limits) == 0 && (err == nil || w.unlimited && !errors.Is(err, deployment.ErrHiddenLimits)) {
+	if v, err := t.viewLimits(ctx); len(v.evicting) == 0 && (err == nil || w.unlimited && !errors.Is(err, deployment.ErrHiddenLimits)) {
 		return false, nil
 	}
 	explain := sync.OnceFunc(func() { fmt.Fprintf(log, "quord: waiting to see whether %s evicts copied keys\n", t.Name()) })
@@ -135,8 +153,8 @@ func (w *evictionWatch) awaitLimits(ctx context.Context, log io.Writer) (full bo
 		if err := client.Pause(ctx, pause); err != nil {
 			return true, err
 		}
-		limits, err := t.evictingLimits(ctx)
-		patience := sizePatience
+		v, err := t.viewLimits(ctx)
+		limits, patience := v.evicting, sizePatience
 		if i := slices.IndexFunc(limits, func(l admin.Limit) bool { return l.Bytes > l.MaxMemory }); i >= 0 {
 			err = fmt.Errorf("it has %d bytes under a maxmemory of %d: raise that, and repeat the command with --replace", limits[i].Bytes, limits[i].MaxMemory)
 			patience = excessPatience
@@ -164,42 +182,41 @@ func (t *Target) quordNode(ctx context.Context) (m deployment.Master, quord bool
 	return masters[0], quord, err
 }
 
-// evictingLimits returns the limits under which a cluster of Quord may evict keys of the selection.
-func (t *Target) evictingLimits(ctx context.Context) (all []admin.Limit, err error) {
+// limitView holds the limits of a cluster of Quord, and how they concern a copy. It is empty for other servers.
+type limitView struct {
+	deployment.Limits
+	evicting   []admin.Limit // those that may evict keys of the selection during the copy
+	onlyOthers bool          // the copy has a selection, and no policy of eviction covers any key of it
+}
+
+// viewLimits asks for the limits. It returns deployment.ErrHiddenLimits if the user cannot see evictions, also at a Redis.
+func (t *Target) viewLimits(ctx context.Context) (v limitView, err error) {
 	if t.DryRun || t.Limits == NoLimits {
-		return nil, nil
+		return v, nil
 	}
 	m, quord, err := t.quordNode(ctx)
+	if err != nil {
+		return v, err
+	}
 	if !quord {
-		return nil, err
+		return v, t.CheckCounters(ctx)
 	}
-	limits, err := t.EvictingLimits(ctx, m)
-	if limits.Whole != nil {
-		all = append(all, *limits.Whole)
+	v.Limits, err = t.EvictingLimits(ctx, m)
+	if v.Whole != nil {
+		v.evicting = append(v.evicting, *v.Whole)
 	}
-	for _, k := range limits.Caches {
+	for _, k := range v.Caches {
 		if t.Limits == AllLimits && t.overlaps(k) {
-			all = append(all, *k.Limit)
+			v.evicting = append(v.evicting, *k.Limit)
 		}
 	}
-	return slices.DeleteFunc(all, func(l admin.Limit) bool { return l.MaxMemory == 0 }), err
+	v.evicting = slices.DeleteFunc(v.evicting, func(l admin.Limit) bool { return l.MaxMemory == 0 })
+	v.onlyOthers = err == nil && !t.Only.All() && v.Whole == nil && !slices.ContainsFunc(v.Caches, t.overlaps)
+	return v, err
 }
 
 func (t *Target) overlaps(k admin.Keyspace) bool {
 	return selection.AreaOf(k.DB, k.Prefix).Overlaps(t.Only.Area())
-}
-
-// evictsOnlyOthers reports whether the target is a cluster of Quord in which no policy of eviction covers a key of the selection.
-func (t *Target) evictsOnlyOthers(ctx context.Context) bool {
-	if t.Only.All() || t.DryRun {
-		return false
-	}
-	m, quord, _ := t.quordNode(ctx)
-	if !quord {
-		return false
-	}
-	limits, err := t.EvictingLimits(ctx, m)
-	return err == nil && limits.Whole == nil && !slices.ContainsFunc(limits.Caches, t.overlaps)
 }
 
 // keySizes estimates the size of the largest key from the commands that write. The parts of a key follow each other.

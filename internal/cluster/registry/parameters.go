@@ -65,6 +65,7 @@ func (r *Registry) setParameters(c *SetParameters) *Error {
 	if r.parameters[HistoryParameter] == "" {
 		next = r.withNewHistory(next, r.revision+1)
 	}
+	next = r.withLimitChanges(next, r.policies)
 	if refusal := checkParameters(next); refusal != nil {
 		return refusal
 	}

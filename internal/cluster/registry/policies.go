@@ -21,8 +21,12 @@ func (r *Registry) changePolicy(c *policy.Change) *Error {
 	if err != nil {
 		return refuse(ErrInvalid, "%v", err)
 	}
+	parameters := r.withLimitChanges(r.parameters, next)
+	if refusal := checkParameters(parameters); refusal != nil {
+		return refusal
+	}
 	if !next.Equal(r.policies) {
-		r.policies = next
+		r.policies, r.parameters = next, parameters
 		r.revision++
 	}
 	return nil

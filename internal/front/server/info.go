@@ -322,7 +322,7 @@ func (p *infoText) writeQuord() {
 	p.lines("node_id", id.NodeID, "cluster_id", f.ClusterID, "version", id.Version, "addr", id.Addr, "cluster_addr", id.ClusterAddr,
 		"peer_addr", id.PeerAddr, "http_addr", id.HTTPAddr, "zone", id.Zone, "members_up", f.Members,
 		"replicas", f.Replicas, "tablets", p.srv.backend.Slots().Len(), "tablets_led", f.Leads, "tablets_held", f.Holds,
-		"store_bytes", f.StoreBytes, "disk_free_bytes", f.DiskFree,
+		"store_bytes", f.StoreBytes, "disk_free_bytes", f.DiskFree, "evicted_since_start", f.EvictedKeys,
 		"durability", "an acknowledged write is on the disks (fsync) of a majority of the replicas of its tablet",
 		"consistency", "linearizable"+exceptions+"; commands and transactions on several keys of one tablet are atomic")
 	if f.Fault != "" {
