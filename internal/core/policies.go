@@ -41,7 +41,9 @@ func hasReplicaReaders(c *Core) bool {
 // Keyspaces lists the keyspaces that have policies.
 func (c *Core) Keyspaces() admin.Keyspaces {
 	r := c.members.Registry()
-	return admin.Keyspaces{Keyspaces: layouts.Describe(r, c.Slots(), c.limit.keeper), Families: describeFamilies(r.Layout(), c.Slots())}
+	all := admin.Keyspaces{Keyspaces: layouts.Describe(r, c.Slots(), c.limit.keeper), Families: describeFamilies(r.Layout(), c.Slots())}
+	all.LimitChanges = r.LimitChanges()
+	return all
 }
 
 // Rules returns how the clients' commands on several tablets are executed. Any goroutine may call it.

@@ -156,7 +156,7 @@ func TestAnImportNoticesEvictionsWhoseTracesHaveGone(t *testing.T) {
 		},
 		"on and off beside another cache": {
 			before: "QUORD.KEYSPACE SET PREFIX other: MAXMEMORY 1gb MAXMEMORY-POLICY allkeys-lru",
-			on:     cache, off: "QUORD.KEYSPACE DELETE PREFIX cache:", args: []string{"--match", "cache:*"}, text: "has evicted",
+			on:     cache, off: "QUORD.KEYSPACE DELETE PREFIX cache:", args: []string{"--match", "cache:*"}, text: "may have covered the copied ones",
 		},
 		"raised after a restart": {before: "CONFIG SET maxmemory 1gb maxmemory-policy allkeys-lru", on: whole, off: "CONFIG SET maxmemory 1gb", restarts: true, text: "evicted"},
 		"a reset of the counts":  {before: whole, off: "CONFIG RESETSTAT", text: "has evicted"},
@@ -208,6 +208,17 @@ func TestAnImportNoticesEvictionsWhoseTracesHaveGone(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A single node was asked at the start, so its count proves that it has evicted nothing.
+func TestASingleNodeMayGetItsPolicyDuringAnImport(t *testing.T) {
+	t.Parallel()
+	from, to, ctx := newSite(t), newSite(t), within(t, 3*time.Minute, "the import")
+	expect(ctx, t, from.Node, 0, "imported 32 keys", "import", cacheFile(t, 32, 16<<10))
+	follower := startFollowing(ctx, t, "import", "--from", from.Addr, "--addr", to.Addr)
+	follower.await(ctx, "changes are followed", 1)
+	to.do(ctx, t, "CONFIG SET maxmemory 700kb maxmemory-policy allkeys-lru")
+	follower.interrupt()
 }
 
 // The node that answers at --addr is not asked again at its advertised address, which a tunnel may not lead to.

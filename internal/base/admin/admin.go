@@ -21,10 +21,11 @@ type Ring struct {
 	TabletList []Tablet `json:"tablet_list"`
 }
 
-// LimitChanges holds the latest revisions of the registry in which any limit with a policy of eviction has ended, or was raised.
-// They are 0 if there is none, and before format 8.
+// LimitChanges holds two revisions of the registry. Each is 0 before the first such change in format 8.
 type LimitChanges struct {
-	Ended  uint64 `json:"ended"`
+	// Ended is the latest revision in which a limit has stopped evicting keys.
+	Ended uint64 `json:"ended"`
+	// Raised is the latest revision that has raised a limit which evicts keys.
 	Raised uint64 `json:"raised"`
 }
 
@@ -293,6 +294,8 @@ type Split struct {
 type Keyspaces struct {
 	Keyspaces []Keyspace `json:"keyspaces"`
 	Families  []Family   `json:"families"`
+	// LimitChanges is the same as in Ring, because a user may have the right to only one of them.
+	LimitChanges LimitChanges `json:"limit_changes"`
 }
 
 // Family is a prefix that the cluster keeps together by itself: its keys without a {tag} are in Slot, which lies in Tablet.

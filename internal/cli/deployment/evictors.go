@@ -31,15 +31,18 @@ type Limits struct {
 // Any reports whether the cluster has such a limit, and the user sees all of them. Only then does Evictions ask all members.
 func (l Limits) Any() bool { return l.members != nil }
 
+// OneNode is like Any, but the cluster must have a single member.
+func (l Limits) OneNode() bool { return len(l.members) == 1 }
+
 // EvictingLimits returns the limits of a master that is Quord. If the user may not read the limits, it returns ErrHiddenLimits,
 // unless the cluster never evicts.
 func (d *Deployment) EvictingLimits(ctx context.Context, m Master) (l Limits, err error) {
 	c := d.withMaps(m)
 	defer c.Close()
+	info, untold := m.figures(ctx, "memory") // first, so that the list tells if this limit has just ended
 	var list admin.Keyspaces
 	unlisted := c.Ask(ctx, &list, "QUORD.KEYSPACE", "LIST")
 	l.Caches = slices.DeleteFunc(list.Keyspaces, func(k admin.Keyspace) bool { return k.Limit == nil || !evicts(k.Limit.Policy) })
-	info, untold := m.figures(ctx, "memory")
 	if evicts(info["maxmemory_policy"]) {
 		l.Whole = &admin.Limit{Counted: 100}
 		// A section with a policy always has both numbers, so parsing them cannot fail.
@@ -51,6 +54,10 @@ func (d *Deployment) EvictingLimits(ctx context.Context, m Master) (l Limits, er
 			return l, err
 		}
 	}
+	hidden := unlisted != nil || untold != nil
+	if l.Changes = list.LimitChanges; !hidden && l.Whole == nil && len(l.Caches) == 0 {
+		return l, nil
+	}
 	var ring admin.Ring
 	if err := c.Ask(ctx, &ring, "QUORD.RING"); isBarred(err) {
 		return l, fmt.Errorf("%w: give it +quord.ring", ErrHiddenLimits)
@@ -58,11 +65,10 @@ func (d *Deployment) EvictingLimits(ctx context.Context, m Master) (l Limits, er
 		return l, err
 	}
 	l.Changes = ring.LimitChanges
-	switch hidden := unlisted != nil || untold != nil; {
-	case hidden && !ring.NeverEvicts:
-		return l, fmt.Errorf("%w under the cluster's limits: give it +info +quord.keyspace|list", ErrHiddenLimits)
-	case !hidden && (l.Whole != nil || len(l.Caches) > 0):
+	if !hidden {
 		l.members = ring.Nodes
+	} else if !ring.NeverEvicts {
+		return l, fmt.Errorf("%w: give it +info +quord.keyspace|list", ErrHiddenLimits)
 	}
 	return l, nil
 }

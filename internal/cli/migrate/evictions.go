@@ -18,8 +18,8 @@ import (
 )
 
 // An eviction is no error of a write. So a copy waits until the data fits the limits of the target, and compares the servers' counters
-// of evictions with those at its start. A missing counter is a failure only if the data may have reached a limit: if it ends above half of
-// one, or if a limit was raised or ended meanwhile.
+// of evictions with those at its start. A missing counter is a failure only if the data may have reached a limit. That is so if it ends
+// above half of one, if a limit was raised or ended meanwhile, or if the target is a Redis that can evict.
 
 // Limits tells which limits of a cluster hold during a copy.
 type Limits int
@@ -34,6 +34,8 @@ const (
 const (
 	// excessPatience bounds the wait until the data fits its limits. In a busy cache, or under a volatile policy, it may never do so.
 	excessPatience = 5 * time.Second
+	// startPatience bounds the wait for the limits at the start. Without them, all earlier changes of limits count as made during the copy.
+	startPatience = 5 * time.Second
 	// sizePatience bounds the wait for a node that does not answer, and for the count of a keyspace.
 	sizePatience = time.Minute
 )
@@ -54,29 +56,44 @@ func (t *Target) watched(ctx context.Context, p *Progress, run func() error) err
 
 // evictionWatch compares the counters of a target with those at the start of a copy.
 type evictionWatch struct {
-	to        *Target
-	start     limitView
-	before    deployment.Evictions
-	unlimited bool // at the start, no limit of Quord could evict the copied keys
+	to     *Target
+	start  limitView
+	before deployment.Evictions
 
+	unlimited bool                 // the start has shown the limits of Quord, and none so far could evict the copied keys
+	limited   bool                 // the latest limits that were shown could evict them
+	ended     bool                 // a limit has ended since the start, and may have covered any key
+	maybeFull bool                 // the present limits cannot prove that the data has always had room
 	evicted   []deployment.Counter // the servers that have evicted keys; a later look without any keeps them
 	gap       error                // why the latest look may have missed evictions, or nil
-	maybeFull bool                 // the present limits cannot prove that the data has always had room
-	ended     bool                 // a limit has ended since the start, and may have covered any key
 }
 
 // watchEvictions fails if the user could not see evictions. The copy itself reports other errors.
 func (t *Target) watchEvictions(ctx context.Context) (*evictionWatch, error) {
-	start, err := t.viewLimits(ctx)
+	w := &evictionWatch{to: t}
+	err := target.Retry(ctx, startPatience, func() (again bool, err error) {
+		w.start, err = t.viewLimits(ctx)
+		return err != nil && !errors.Is(err, deployment.ErrHiddenLimits) && target.MayPass(err), err
+	})
 	if errors.Is(err, deployment.ErrHiddenLimits) {
 		return nil, fmt.Errorf("%s: %w", t.Name(), err)
 	}
-	w := &evictionWatch{to: t, start: start, unlimited: err == nil && len(start.evicting) == 0}
+	if w.unlimited = err == nil; err == nil {
+		w.noteLimits(w.start)
+	}
 	if !t.DryRun {
 		w.before = t.Evictions(ctx, deployment.Evictions{})
 	}
 	w.maybeFull = w.before.RedisEvicts
 	return w, nil
+}
+
+// noteLimits remembers how the limits have changed. Before format 8 the cluster does not tell, so only those that were shown count.
+func (w *evictionWatch) noteLimits(now limitView) {
+	limited := len(now.evicting) > 0
+	w.ended = w.ended || now.Changes.Ended > w.start.Changes.Ended || w.limited && !limited
+	w.maybeFull = w.maybeFull || w.ended || now.Changes.Raised > w.start.Changes.Raised
+	w.limited, w.unlimited = limited, w.unlimited && !limited
 }
 
 // look asks for the counters, and reports whether keys were evicted since the start.
@@ -86,18 +103,20 @@ func (w *evictionWatch) look(ctx context.Context) bool {
 	}
 	limits, err := w.to.viewLimits(ctx)
 	if err == nil {
-		w.ended = limits.Changes.Ended != w.start.Changes.Ended
-		w.maybeFull = w.maybeFull || limits.Changes != w.start.Changes
+		w.noteLimits(limits)
 	}
-	if w.start.onlyOthers && limits.onlyOthers && !w.ended {
+	onlyOthers := w.start.onlyOthers && limits.onlyOthers
+	if onlyOthers && !w.ended {
 		return len(w.evicted) > 0
 	}
 	now := w.to.Evictions(ctx, w.before)
 	evicted, gap := now.Since(w.before)
-	if !w.start.Any() && (limits.Any() || w.ended) { // then only one node was asked at the start
+	if !w.start.Any() && (limits.Any() || w.ended) && !limits.OneNode() { // the other nodes were not asked at the start
 		gap = cmp.Or(gap, errors.New("a policy of eviction was set meanwhile"))
 	}
-	if len(evicted) > 0 {
+	if len(evicted) > 0 && onlyOthers {
+		gap = errors.New("it has evicted keys, and a limit that may have covered the copied ones has ended meanwhile")
+	} else if len(evicted) > 0 {
 		w.evicted = evicted
 	}
 	w.gap, w.maybeFull = gap, w.maybeFull || now.RedisEvicts
@@ -182,11 +201,12 @@ func (t *Target) quordNode(ctx context.Context) (m deployment.Master, quord bool
 	return masters[0], quord, err
 }
 
-// limitView holds the limits of a cluster of Quord, and how they concern a copy. It is empty for other servers.
+// limitView holds the limits of a cluster of Quord, and how they concern a copy. It is empty for other servers, in a dry run,
+// and for a standby.
 type limitView struct {
 	deployment.Limits
-	evicting   []admin.Limit // those that may evict keys of the selection during the copy
-	onlyOthers bool          // the copy has a selection, and no policy of eviction covers any key of it
+	evicting   []admin.Limit // the limits that may evict copied keys
+	onlyOthers bool          // no policy of eviction covers the selection
 }
 
 // viewLimits asks for the limits. It returns deployment.ErrHiddenLimits if the user cannot see evictions, also at a Redis.

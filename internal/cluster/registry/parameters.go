@@ -19,8 +19,8 @@ const (
 // LatestAttempt is the parameter that changes whenever an attempt of any job begins (QUORD.ATTEMPT).
 const LatestAttempt = "latest-attempt"
 
-// SetParameters sets parameters of CONFIG SET. The registry does not interpret them: the front end of the node that
-// proposes the command has checked them, and the front end of every node uses them.
+// SetParameters sets parameters of CONFIG SET. The registry does not check their values: the front end of the node that
+// proposes the command has done so, and the front end of every node uses them.
 type SetParameters struct {
 	Values map[string]string `json:"values"`
 }
