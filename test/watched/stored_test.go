@@ -261,7 +261,7 @@ func lookupInDatabase(s shop) {
 // shortConnections begins after the card has been drawn, and presses no button.
 func shortConnections(s shop) {
 	s.open("activity")
-	s.sees("#costliest", ".")
+	s.sees("#costliest", "^No client is active") // the earlier stories have cost more than this one
 	s.send(0, "ACL", "SETUSER", "php", "on", ">secret", "~*", "+@all")
 	for i := range 20 {
 		client := redis.NewClient(&redis.Options{Addr: s.node.Addr, Username: "php", Password: "secret", ReadTimeout: stepTimeout})
