@@ -31,10 +31,14 @@ quiet_service() {
   "${become[@]}" systemctl disable --now "$1" || echo "packages: could not stop $1; port conflicts are possible" >&2
 }
 
+# Stages run side by side, and apt-get fails while another one holds its lock.
+exec 9<"$0"
+flock 9
+
 export DEBIAN_FRONTEND=noninteractive
 echo "packages: installing ${missing[*]} with apt-get"
 "${become[@]}" apt-get update -qq
-"${become[@]}" apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null
+"${become[@]}" apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null 9<&-
 for package in "${missing[@]}"; do
   case $package in
     redis-server) quiet_service redis-server ;;
