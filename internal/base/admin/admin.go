@@ -23,7 +23,7 @@ type Ring struct {
 
 // LimitChanges holds two revisions of the registry. Each is 0 before the first such change in format 8.
 type LimitChanges struct {
-	// Ended is the latest revision in which a limit has stopped evicting keys.
+	// Ended is the latest revision that has removed a limit which evicts keys, or its policy of eviction.
 	Ended uint64 `json:"ended"`
 	// Raised is the latest revision that has raised a limit which evicts keys.
 	Raised uint64 `json:"raised"`

@@ -31,7 +31,7 @@ type Limits struct {
 // Any reports whether the cluster has such a limit, and the user sees all of them. Only then does Evictions ask all members.
 func (l Limits) Any() bool { return l.members != nil }
 
-// OneNode is like Any, but the cluster must have a single member.
+// OneNode reports whether Any holds, and the cluster has a single member.
 func (l Limits) OneNode() bool { return len(l.members) == 1 }
 
 // EvictingLimits returns the limits of a master that is Quord. If the user may not read the limits, it returns ErrHiddenLimits,

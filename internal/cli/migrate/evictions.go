@@ -88,7 +88,8 @@ func (t *Target) watchEvictions(ctx context.Context) (*evictionWatch, error) {
 	return w, nil
 }
 
-// noteLimits remembers how the limits have changed. Before format 8 the cluster does not tell, so only those that were shown count.
+// noteLimits remembers how the limits have changed.
+// Before format 8 a cluster records no changes, so the watch also compares its own looks.
 func (w *evictionWatch) noteLimits(now limitView) {
 	limited := len(now.evicting) > 0
 	w.ended = w.ended || now.Changes.Ended > w.start.Changes.Ended || w.limited && !limited

@@ -19,7 +19,8 @@ const (
 
 // LimitChanges returns when limits that evict keys were last ended or raised.
 func (r *Registry) LimitChanges() (c admin.LimitChanges) {
-	c.Ended, _ = strconv.ParseUint(r.parameters[limitEnded], 10, 64) // 0 without the parameter
+	// Parsing fails only if a parameter is absent, and then returns 0.
+	c.Ended, _ = strconv.ParseUint(r.parameters[limitEnded], 10, 64)
 	c.Raised, _ = strconv.ParseUint(r.parameters[limitRaised], 10, 64)
 	return c
 }
