@@ -19,38 +19,41 @@ func (w *world) joinFollower() *sim.Machine {
 	return w.join()
 }
 
+// keepBusy writes to one tablet through the first node, until the status is as wanted or the time is over. It returns the last status.
+func (w *world) keepBusy(d time.Duration, wanted func(admin.Status) bool) (s admin.Status) {
+	for end := w.Now() + d; w.Now() < end; {
+		for range 50 {
+			w.nodes[0].Ask("INCR", key(0))
+			w.run(2 * time.Millisecond)
+		}
+		if s = w.nodes[0].Core().StatusInfo(); wanted(s) {
+			break
+		}
+	}
+	return s
+}
+
+func threeAreHealthy(s admin.Status) bool { return s.Healthy && s.Nodes.Up == 3 }
+
 // A replica on a slow disk always lacks the entries of its last syncs. It must still become a voter and count as one, but only while it
 // keeps pace.
 func TestASlowReplicaOfABusyTabletCounts(t *testing.T) {
 	for _, seed := range []uint64{1406, 1407, 1408} {
 		w := newCluster(t, sim.Config{Seed: seed, Tablets: 1, Zones: 3, Meanwhile: []driver.Meanwhile{driver.Turns}}, 2)
-		write := func(d time.Duration, done func(admin.Status) bool) (s admin.Status) {
-			for end := w.Now() + d; w.Now() < end; {
-				for range 50 {
-					w.nodes[0].Ask("INCR", key(0))
-					w.run(2 * time.Millisecond)
-				}
-				if s = w.nodes[0].Core().StatusInfo(); done(s) {
-					break
-				}
-			}
-			return s
-		}
-		healthy := func(s admin.Status) bool { return s.Healthy && s.Nodes.Up == 3 }
 		slow := w.joinFollower()
 		slow.SteadyDisk(200 * time.Millisecond)
-		if s := write(30*time.Second, healthy); !healthy(s) {
+		if s := w.keepBusy(30*time.Second, threeAreHealthy); !threeAreHealthy(s) {
 			t.Fatalf("seed %d: the slow node does not become a replica: %q", seed, s.Why)
 		}
-		if s := write(3*time.Second, func(s admin.Status) bool { return !healthy(s) }); !healthy(s) {
+		if s := w.keepBusy(3*time.Second, func(s admin.Status) bool { return !threeAreHealthy(s) }); !threeAreHealthy(s) {
 			t.Fatalf("seed %d: the slow node does not stay a replica: %q", seed, s.Why)
 		}
 		w.run(3 * time.Second)
-		if s := write(2*time.Second, func(s admin.Status) bool { return !healthy(s) }); !healthy(s) {
+		if s := w.keepBusy(2*time.Second, func(s admin.Status) bool { return !threeAreHealthy(s) }); !threeAreHealthy(s) {
 			t.Fatalf("seed %d: the slow node is no replica after a pause of the writes: %q", seed, s.Why)
 		}
 		slow.SteadyDisk(time.Hour)
-		if s := write(4*time.Second, func(s admin.Status) bool { return s.Tablets.UnderReplicated > 0 }); s.Tablets.UnderReplicated == 0 {
+		if s := w.keepBusy(4*time.Second, func(s admin.Status) bool { return s.Tablets.UnderReplicated > 0 }); s.Tablets.UnderReplicated == 0 {
 			t.Fatalf("seed %d: a replica counts although it stores nothing", seed)
 		}
 	}
@@ -111,6 +114,28 @@ func TestTheProbesCountASlowReplica(t *testing.T) {
 				t.Errorf("the probe has counted a stalled replica for %s", took)
 			}
 		})
+	}
+}
+
+// A slow replica may never catch up with a busy tablet. If it is the one that should lead, the tablet must not count as moving meanwhile.
+// The replica takes over when the writes end.
+func TestALeaderDoesNotWaitForASlowSuccessor(t *testing.T) {
+	for _, seed := range []uint64{1406, 1407, 1408} {
+		w := newCluster(t, sim.Config{Seed: seed, Tablets: 1, Zones: 3, Meanwhile: []driver.Meanwhile{driver.Turns}}, 2)
+		slow := w.joinFollower()
+		slow.SteadyDisk(200 * time.Millisecond)
+		if s := w.keepBusy(30*time.Second, threeAreHealthy); !threeAreHealthy(s) {
+			t.Fatalf("seed %d: the slow node does not become a replica: %q", seed, s.Why)
+		}
+		w.change(w.nodes[0], leaderZones(w.nodes[0].Core().Membership().Registry().Zone(slow.Node())))
+		w.keepBusy(3*time.Second, func(admin.Status) bool { return false }) // until all reports are about the new order
+		if s := w.keepBusy(30*time.Second, threeAreHealthy); !threeAreHealthy(s) {
+			t.Fatalf("seed %d: the leader waits for its slow successor: %q", seed, s.Why)
+		}
+		if w.Leader(0) == slow {
+			t.Fatalf("seed %d: the slow node leads although it is behind", seed)
+		}
+		w.until(30*time.Second, "the slow node to lead the idle tablet", func() bool { return w.Leader(0) == slow })
 	}
 }
 
