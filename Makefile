@@ -353,7 +353,7 @@ packaged: packages ## installs the deb, and starts nodes from the image, the com
 	@$(MAKE) --no-print-directory dist OUT=bin/dist TARGETS=linux/$$(go env GOARCH)
 	cd test && $(GOTEST) -count 1 -timeout $(SOAK_TIMEOUT) -tags soak ./packaged $(ARGS)
 
-cross: ## builds the release for all systems and processors, into bin/cross
+cross: busybox ## builds the release for all systems and processors, into bin/cross
 	@$(MAKE) --no-print-directory dist OUT=bin/cross
 
 # The manual's tasks in the real places. Each needs root, and takes some of the steps with ARGS='-steps upgrade,standby'.
