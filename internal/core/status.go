@@ -311,7 +311,7 @@ func (c *Core) StatusInfo() admin.Status {
 	}
 	t := &out.Tablets
 	t.Total = len(c.tablets)
-	t.Unavailable = c.advice.Leaderless(leads)
+	t.Unavailable, t.Unreported = c.advice.Leaderless(leads), max(t.Total-leads, 0)
 	count := func(n int, one, many, what string) {
 		if n > 0 {
 			out.Why = append(out.Why, plural(n, one, many)+what)

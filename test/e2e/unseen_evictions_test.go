@@ -1,15 +1,20 @@
 package e2e
 
 import (
+	"context"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/quorddb/quord/internal/base/admin"
 	"github.com/quorddb/quord/internal/base/freeport"
+	"github.com/quorddb/quord/internal/cli/target"
 	"github.com/quorddb/quord/test/cluster"
 	"github.com/quorddb/quord/test/links"
 	"github.com/redis/go-redis/v9"
@@ -137,6 +142,28 @@ func TestAnImportRemembersEvictionsAfterThePolicyHasEnded(t *testing.T) {
 	follower.failsAtInterrupt("has evicted")
 }
 
+// importThroughPipe starts an import, and gives it 4 MiB of keys. ends expects a failure with a text, or success if that is empty.
+func importThroughPipe(ctx context.Context, t *testing.T, via *cluster.Node, args ...string) (in io.WriteCloser, ends func(text string)) {
+	binary, err := cluster.Binary()
+	must(t, err)
+	var said strings.Builder
+	piped := exec.CommandContext(ctx, binary, append([]string{"import", "-", "--addr", via.Addr}, args...)...)
+	piped.Stdout, piped.Stderr = &said, &said
+	in, err = piped.StdinPipe()
+	must(t, err)
+	must(t, piped.Start())
+	lines, err := os.ReadFile(cacheFile(t, 256, 16<<10))
+	must(t, err)
+	_, err = in.Write(lines)
+	must(t, err)
+	return in, func(text string) {
+		t.Helper()
+		if err := piped.Wait(); (err == nil) != (text == "") || !strings.Contains(said.String(), text) {
+			t.Errorf("%v: %s", err, &said)
+		}
+	}
+}
+
 // An import from a pipe looks at the target only at its start and its end. In between, another node evicts keys, and the traces vanish.
 func TestAnImportNoticesEvictionsWhoseTracesHaveGone(t *testing.T) {
 	t.Parallel()
@@ -182,20 +209,11 @@ func TestAnImportNoticesEvictionsWhoseTracesHaveGone(t *testing.T) {
 			}
 			send("ACL SETUSER team on >secret ~* +@all -@dangerous")
 			send(c.before)
-			binary, err := cluster.Binary()
-			must(t, err)
-			var said strings.Builder
-			piped := exec.CommandContext(ctx, binary, append([]string{"import", "-", "--addr", other.Addr}, c.args...)...)
-			piped.Stdout, piped.Stderr = &said, &said
-			in, err := piped.StdinPipe()
-			must(t, err)
-			must(t, piped.Start())
-			lines, err := os.ReadFile(cacheFile(t, 256, 16<<10))
-			must(t, err)
-			_, err = in.Write(lines)
-			must(t, err)
+			in, ends := importThroughPipe(ctx, t, other, c.args...)
 			send(c.on)
-			until(ctx, t, func() bool { return c.text == "" || !strings.Contains(db.Info(ctx, "stats").Val(), "evicted_keys:0") }, func() string { return "no evictions" })
+			if c.text != "" {
+				awaitEvictions(ctx, t, db)
+			}
 			send(c.off)
 			if c.restarts {
 				must(t, leader.Kill())
@@ -203,8 +221,102 @@ func TestAnImportNoticesEvictionsWhoseTracesHaveGone(t *testing.T) {
 				must(t, leader.WaitReady(ctx))
 			}
 			must(t, in.Close())
-			if err := piped.Wait(); (err == nil) != (c.text == "") || !strings.Contains(said.String(), c.text) {
-				t.Errorf("%v: %s", err, &said)
+			ends(c.text)
+		})
+	}
+}
+
+// awaitEvictions waits until a node has evicted a key.
+func awaitEvictions(ctx context.Context, t *testing.T, db *redis.Client) {
+	t.Helper()
+	until(ctx, t, func() bool { return db.InfoMap(ctx, "stats").Item("Stats", "evicted_keys") > "0" }, func() string { return "no evictions" })
+}
+
+// The size of the data lacks the tablets without a leader. So it proves nothing until the node that has evicted keys has a successor.
+func TestAnImportWaitsForTheSuccessorOfALeader(t *testing.T) {
+	t.Parallel()
+	to, ctx := newCluster(t, cluster.Config{Nodes: 3, Tablets: 1}), within(t, 3*time.Minute, "the import")
+	leader, other, err := to.Leader(ctx, "cache:0")
+	must(t, err)
+	db := client(t, leader)
+	must(t, db.Do(ctx, "CONFIG", "SET", "maxmemory", "700kb", "maxmemory-policy", "allkeys-lru").Err())
+	in, ends := importThroughPipe(ctx, t, other)
+	awaitEvictions(ctx, t, db)
+	_, err = io.WriteString(in, `{"key":"last","value":"v"}`)
+	must(t, err)
+	must(t, in.Close())
+	awaitReply(ctx, t, db, "v", "GET", "last")
+	time.Sleep(target.ReportDelay / 5) // so that the import most likely has its last replies
+	killed := slices.DeleteFunc(slices.Clone(to.Nodes), func(n *cluster.Node) bool { return n == other })
+	for _, n := range killed {
+		must(t, n.Kill())
+	}
+	_, err = to.WaitStatus(ctx, other, func(s admin.Status) bool { return s.Tablets.Unreported == 1 })
+	must(t, err)
+	time.Sleep(2 * target.ReportDelay) // the import now asks for the size
+	for _, n := range killed {
+		must(t, n.Start())
+	}
+	ends("evicted")
+}
+
+// A node that is down at both ends of an import may have returned in between, led the tablet, and evicted keys.
+func TestAnImportAllowsForTheEvictionsOfADeadNode(t *testing.T) {
+	t.Parallel()
+	to, ctx := newCluster(t, cluster.Config{Nodes: 3, Tablets: 1}), within(t, 3*time.Minute, "the import")
+	_, other, err := to.Leader(ctx, "cache:0")
+	must(t, err)
+	must(t, client(t, other).Do(ctx, "CONFIG", "SET", "maxmemory", "5mb", "maxmemory-policy", "allkeys-lru").Err())
+	absent := to.Nodes[slices.IndexFunc(to.Nodes, func(n *cluster.Node) bool { return n != other })]
+	must(t, absent.Kill())
+	_, err = to.WaitStatus(ctx, other, func(s admin.Status) bool { return s.Nodes.Up == 2 })
+	must(t, err)
+	in, ends := importThroughPipe(ctx, t, other)
+	must(t, in.Close())
+	ends("may have evicted copied keys")
+}
+
+// A large key is changed in place. If it is evicted between two commands, the later ones begin it again.
+func TestAStandbyThatEvictsNamesAnIncompleteKey(t *testing.T) {
+	t.Parallel()
+	for _, whole := range []bool{true, false} {
+		t.Run(fmt.Sprint("whole=", whole), func(t *testing.T) {
+			t.Parallel()
+			from, to := newSite(t), newSite(t, "--maxmemory", "30mb", "--maxmemory-policy", "volatile-lru")
+			ctx := within(t, 3*time.Minute, "the standby")
+			for i := range 20_000 / 100 {
+				var hash, list []any
+				for n := 100 * i; n < 100*(i+1); n++ {
+					hash, list = append(hash, n, strings.Repeat("v", 100)), append(list, fmt.Sprintf("%0100d", n))
+				}
+				must(t, from.db.HSet(ctx, "hash", hash...).Err())
+				must(t, from.db.RPush(ctx, "list", list...).Err())
+				must(t, from.db.SAdd(ctx, "set", list...).Err())
+				must(t, from.db.XAdd(ctx, &redis.XAddArgs{Stream: "stream", Values: slices.Repeat(hash, 3)}).Err())
+			}
+			from.do(ctx, t, "SETBIT bitmap 7 1", "SETBIT bitmap 600000000 1", "XGROUP CREATE stream g 0", "XREADGROUP GROUP g c COUNT 5 STREAMS stream >")
+			from.do(ctx, t, "BF.RESERVE filter 0.001 1000000", "BF.ADD filter a", "SET small v")
+			archive := from.archive(ctx, t)
+			standby := to.follow(ctx, t, from, "--db", "0")
+			for i := range 30 {
+				awaitReply(ctx, t, to.db, "OK", "SET", fmt.Sprint("foreign:", i), strings.Repeat("v", 1<<20), "EX", 3600)
+			}
+			awaitEvictions(ctx, t, to.db)
+			must(t, to.db.ConfigSet(ctx, "maxmemory", "1gb").Err())
+			if whole {
+				from.do(ctx, t, "HPEXPIRE hash 3000 FIELDS 1 7")
+				awaitReply(ctx, t, to.db, 1, "EVAL", "return redis.call('HPTTL', KEYS[1], 'FIELDS', 1, 7)[1] ~= -1", 1, "hash")
+				archive.interrupt() // so the field stays in the archive, and expires at the target
+				awaitReply(ctx, t, to.db, 0, "HEXISTS", "hash", 7)
+				standby.interrupt()
+				return
+			}
+			to.do(ctx, t, "HDEL hash 0", "LPOP list", fmt.Sprintf("SREM set %0100d", 0), "XTRIM stream MAXLEN 190", "SETBIT bitmap 7 0")
+			standby.failsAtInterrupt("the target has evicted or changed a part of it")
+			for _, name := range []string{"hash", "list", "set", "stream", "bitmap"} {
+				if !strings.Contains(standby.output(), `"`+name+`"`) {
+					t.Errorf("the key %s is not named:\n%s", name, standby.output())
+				}
 			}
 		})
 	}

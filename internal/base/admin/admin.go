@@ -264,6 +264,8 @@ type TabletCounts struct {
 	// Keys and Bytes are the size of all data, without its other replicas.
 	Keys  int64 `json:"keys"`
 	Bytes int64 `json:"bytes"`
+	// Unreported counts the tablets that this size lacks, because they have no leader that has reported.
+	Unreported int `json:"unreported"`
 }
 
 // Worker is a background task. Why is the reason if it is waiting.

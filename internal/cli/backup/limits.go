@@ -112,9 +112,14 @@ func Limits(ctx context.Context, c *target.Quord, exact bool) (whole admin.Limit
 		err = client.Pause(ctx, target.ReportDelay)
 	}
 	if err == nil && whole.MaxMemory > 0 {
-		var status struct{ Tablets admin.TabletCounts }
-		err = c.Ask(ctx, &status, "QUORD.STATUS")
-		whole.Bytes = status.Tablets.Bytes
+		err = target.Retry(ctx, c.Patience, func() (again bool, err error) {
+			var status struct{ Tablets admin.TabletCounts }
+			err = c.Ask(ctx, &status, "QUORD.STATUS")
+			if whole.Bytes, whole.Counted = status.Tablets.Bytes, 100; status.Tablets.Unreported > 0 {
+				whole.Counted = 0
+			}
+			return exact && whole.Counted < 100, err
+		})
 	}
 	return whole, keyspaces, err
 }

@@ -141,6 +141,19 @@ func TestADeletedKeyIsNoEviction(t *testing.T) {
 	}
 }
 
+// The size of the data lacks the tablets without a leader, so it does not prove that the restored keys had room.
+func TestALeaderlessTabletHidesNoEviction(t *testing.T) {
+	short.Skip(t, short.RealTime)
+	c := newTarget(t)
+	c.locked(func() {
+		c.maxMemory, c.bytes = "10000", 9000
+		c.before["QUORD.STORE a2"] = func() { c.locked(func() { delete(c.keys, "a1"); c.leaderless = 3 }) }
+	})
+	if got := c.try(RestoreOptions{Only: keysOf("a")}); !strings.Contains(got, "has evicted 1 of the restored keys") {
+		t.Error(got)
+	}
+}
+
 // While one team's keys are restored, the limits of the other teams hold.
 func TestARestoreLoosensOnlyTheLimitsOfItsKeys(t *testing.T) {
 	a, b, zero, one := slot.Keyspace{Prefix: "a"}, slot.Keyspace{Prefix: "b"}, slot.Keyspace{}, slot.Keyspace{Database: 1}

@@ -30,6 +30,7 @@ type fakeTarget struct {
 	mu         sync.Mutex
 	keys       map[string]bool // true if a restore has written the key
 	unfinished *admin.Restore
+	leaderless int // for so many further requests of the status
 	attempt    int
 	refused    string            // a key that cannot be stored
 	before     map[string]func() // each runs once, before the first command with that beginning
@@ -111,6 +112,9 @@ func (c *fakeTarget) answer(s *session, words []string) string {
 	case "QUORD.STATUS":
 		var status admin.Status
 		status.Upgrade.Format, status.Backups.Restore, status.Tablets.Bytes = int(c.format), c.unfinished, c.bytes
+		if c.leaderless > 0 {
+			c.leaderless, status.Tablets = c.leaderless-1, admin.TabletCounts{Unreported: 1}
+		}
 		return mapReply(status)
 	case "CONFIG":
 		return mapReply(map[string]string{"proto-max-bulk-len": "1048576", "maxmemory": c.maxMemory, "maxmemory-policy": "allkeys-lru"})

@@ -24,6 +24,8 @@ type Limits struct {
 	Caches []admin.Keyspace
 	// Changes tells of the limits that the cluster had before.
 	Changes admin.LimitChanges
+	// Unreported tells that the sizes may be too small, because a tablet has no leader that has reported.
+	Unreported bool
 
 	members []admin.Node // nil if the cluster has no such limit
 }
@@ -65,12 +67,22 @@ func (d *Deployment) EvictingLimits(ctx context.Context, m Master) (l Limits, er
 		return l, err
 	}
 	l.Changes = ring.LimitChanges
-	if !hidden {
-		l.members = ring.Nodes
-	} else if !ring.NeverEvicts {
-		return l, fmt.Errorf("%w: give it +info +quord.keyspace|list", ErrHiddenLimits)
+	if hidden {
+		if !ring.NeverEvicts {
+			err = fmt.Errorf("%w: give it +info +quord.keyspace|list", ErrHiddenLimits)
+		}
+		return l, err
 	}
-	return l, nil
+	led := 0
+	for _, n := range ring.Nodes {
+		led += n.Leads
+	}
+	if l.members, l.Unreported = ring.Nodes, led < ring.Tablets; l.Whole != nil {
+		info, err = m.figures(ctx, "memory") // again, because a leader may have reported only since the first time
+		size, _ := strconv.ParseInt(info["used_memory_dataset"], 10, 64)
+		l.Whole.Bytes = max(l.Whole.Bytes, size)
+	}
+	return l, err
 }
 
 // CheckCounters returns ErrHiddenLimits if a master denies INFO. It is for servers other than Quord, which show their evictions only there.
@@ -141,7 +153,11 @@ func (e *Evictions) askCluster(ctx context.Context, d *Deployment, m Master) {
 		e.members = l.members
 	}
 	for _, n := range e.members {
-		if _, asked := e.Counters[n.ID]; asked || !slices.Contains([]string{"up", "joining", "leaving"}, n.State) {
+		if _, asked := e.Counters[n.ID]; asked {
+			continue
+		}
+		if n.State == "down" || n.State == "suspect" { // it may be up between two looks
+			e.Unasked = cmp.Or(e.Unasked, fmt.Errorf("%s does not answer", n.Addr))
 			continue
 		}
 		ask(d.server(n.Addr))

@@ -40,6 +40,10 @@ type Differ struct {
 	bytes int    // the size of their elements
 	large *large // the key of several parts that is being compared
 	quick bool   // compare only the ends of large lists, see Renew
+
+	// These are for Incomplete.
+	merged  func(*Key) // is called for each key that is changed in place; may be nil
+	horizon int64      // fields of a large hash that expire until this Unix time in milliseconds are not compared
 }
 
 // Add compares a key of From, or the next part of a large one, now or in a later call. The caller must not change the key. Add

@@ -119,6 +119,9 @@ func (d *Differ) finish(ctx context.Context) error {
 	if !l.found {
 		return nil // the Writer has told Copied
 	}
+	if l.changed && d.merged != nil {
+		d.merged(&l.key)
+	}
 	return d.Copied.Adopt(ctx, l.key.Database, []string{l.key.Name})
 }
 
@@ -243,7 +246,7 @@ func (d *Differ) differentElements(ctx context.Context, k *Key) (*Key, error) {
 	for i, v := range values {
 		e := k.element(i)
 		expiry := k.FieldExpiresAt[e[0]]
-		if k.sameValue(e, v) && expiry == other.FieldExpiresAt[e[0]] {
+		if k.sameValue(e, v) && expiry == other.FieldExpiresAt[e[0]] || 0 < expiry && expiry <= d.horizon {
 			continue
 		}
 		if out.Elements = append(out.Elements, e...); expiry > 0 {

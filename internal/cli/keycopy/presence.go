@@ -42,6 +42,25 @@ func (d *Differ) Lacking(ctx context.Context, names []string, at int64) (lacking
 	return lacking, err
 }
 
+// Incomplete returns those of some large keys of From that To has with other contents. A copy changes such a key in place, so an eviction
+// between two commands leaves only the later parts. Like Lacking it ignores what expires until a time, and writes nothing.
+func (d *Differ) Incomplete(ctx context.Context, names []string, at int64) (incomplete []string, err error) {
+	dry := &Differ{From: d.From, To: d.To, Same: func() {}, horizon: at, Writer: &Writer{
+		Ask:     func(context.Context, int, [][]any) ([]any, error) { return nil, nil },
+		Refused: func(context.Context, int, string, error) error { return nil },
+	}}
+	dry.merged = func(k *Key) {
+		if k.ExpiresAt == 0 || k.ExpiresAt > at {
+			incomplete = append(incomplete, k.Name)
+		}
+	}
+	err = d.From.readAll(ctx, slices.Clone(names), func(k *Key) error { return dry.Add(ctx, k) })
+	if err == nil {
+		err = dry.Flush(ctx)
+	}
+	return incomplete, err
+}
+
 // lastsBeyond reports whether something of this part of a key is left after a time.
 func (k *Key) lastsBeyond(at int64) bool {
 	expired := 0

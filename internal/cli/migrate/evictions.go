@@ -36,7 +36,7 @@ const (
 	excessPatience = 5 * time.Second
 	// startPatience bounds the wait for the limits at the start. Without them, all earlier changes of limits count as made during the copy.
 	startPatience = 5 * time.Second
-	// sizePatience bounds the wait for a node that does not answer, and for the count of a keyspace.
+	// sizePatience bounds the wait for a node that does not answer, for a leader, and for the count of a keyspace.
 	sizePatience = time.Minute
 )
 
@@ -180,6 +180,8 @@ func (w *evictionWatch) awaitLimits(ctx context.Context, log io.Writer) (full bo
 			patience = excessPatience
 		} else if slices.ContainsFunc(limits, func(l admin.Limit) bool { return l.Counted < 100 }) {
 			err = errors.New("a keyspace is not counted yet: see `quord keyspace list`, and then repeat the command with --replace")
+		} else if len(limits) > 0 && v.Unreported {
+			err = errors.New("a tablet has no leader: see `quord status`, and then repeat the command with --replace")
 		}
 		if err == nil {
 			// Evictions end near the limit, unless they have taken a huge key.

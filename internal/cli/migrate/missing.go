@@ -28,7 +28,10 @@ type missing struct {
 // maxRefused bounds the refused keys that a Mirror remembers, and sends again. If there are more, Finish compares all keys.
 const maxRefused = 10_000
 
-var errEvicted = errors.New("the target has evicted it")
+var (
+	errEvicted    = errors.New("the target has evicted it")
+	errIncomplete = errors.New("the target has evicted or changed a part of it")
+)
 
 func describeKey(k changedKey) string {
 	return fmt.Sprintf("%.*q in database %d", maxShownName, k.name, k.database)
@@ -149,16 +152,26 @@ func (r *Mirror) Finish(ctx context.Context, from keycopy.Private) error {
 	return errors.Join(r.m.p.Missing(), unsettled, err, r.m.release(ctx))
 }
 
-// findAbsent counts the further keys that the target lacks. The evicted keys may be those of others, or deleted by now. It copies none
-// again, because that would evict the next ones.
+// findAbsent counts the further keys that the target lacks, wholly or in part. The evicted keys may be those of others, or deleted by now.
+// It copies none again, because that would evict the next ones.
 func (r *Mirror) findAbsent(ctx context.Context, from keycopy.Private) error {
 	r.logf("looking for the keys that are missing")
 	for _, database := range r.databases {
 		d, noDatabase := r.differ(from, database), r.m.to.lacks(ctx, database)
 		err := r.scan(ctx, from, database, func(names []string) (err error) {
 			names = slices.DeleteFunc(names, func(name string) bool { return r.refused[changedKey{database, name}] != nil })
+			var incomplete []string
 			if noDatabase == nil {
+				incomplete, err = d.Incomplete(ctx, names, now()+expiresSoon.Milliseconds())
+			}
+			if noDatabase == nil && err == nil {
 				names, err = d.Lacking(ctx, names, now()+expiresSoon.Milliseconds())
+			}
+			if err != nil {
+				return err
+			}
+			for _, name := range incomplete {
+				err = errors.Join(err, r.m.p.refuse(ctx, database, name, errIncomplete))
 			}
 			for _, name := range names { // with tooMany, the list of reasons is full already
 				err = errors.Join(err, r.m.p.refuse(ctx, database, name, errEvicted))

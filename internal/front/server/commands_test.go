@@ -298,7 +298,7 @@ func TestQuordCommands(t *testing.T) {
 		t.Errorf("lookups were %v, want %v", node.lookups, want)
 	}
 	c.wantPrefix(`["healthy" (integer) 1 "why" [] "nodes" ["up" (integer) 0 "suspect" (integer) 0 "down" (integer) 0] "tablets" ["total" (integer) 0 `+
-		`"under_replicated" (integer) 0 "unavailable" (integer) 0 "moving" (integer) 0 "splitting" (integer) 0 "keys" (integer) 0 "bytes" (integer) 0] `+
+		`"under_replicated" (integer) 0 "unavailable" (integer) 0 "moving" (integer) 0 "splitting" (integer) 0 "keys" (integer) 0 "bytes" (integer) 0 "unreported" (integer) 0] `+
 		`"workers" [] "time" ["ahead_ms" (integer) 0 "tablets" (integer) 0] "warnings" [] "transactions" ["commands_per_second" "0" `, "QUORD.STATUS")
 	c.wantPrefix(`["server"`, "HELLO", "3")
 	c.raw("QUORD.STATUS\r\n", fmt.Sprintf("%%%d\r\n$7\r\nhealthy\r\n#t\r\n", reflect.TypeFor[admin.Status]().NumField()))
