@@ -279,9 +279,11 @@ func (g *Group) updateLeadership(now time.Duration, rd *raft.Ready) {
 	g.leader, g.quiesce = soft.Lead, quiescence{}
 	leading := soft.RaftState == raft.StateLeader
 	if leading != g.leading {
-		g.handover, g.pace = handover{}, pace{begun: now, commit: g.log.hard.Commit}
+		g.handover.reset(now)
+		g.pace = pace{begun: now, commit: g.log.hard.Commit}
 		g.ForgetExpiries()
 	}
+	g.handover.forgive(g.leader)
 	switch {
 	case leading && !g.leading:
 		g.compare, g.earlier = comparison{}, earlierCommit{g.log.hard.Commit, g.log.hard.Commit, now}

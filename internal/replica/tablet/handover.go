@@ -22,7 +22,7 @@ type handover struct {
 	begun    bool          // the transfer has begun, and the leader refuses writes
 	within   time.Duration // how long the transfer may take
 	lookAt   time.Duration // while the transfer waits for messages: when the leader checks them again; otherwise 0
-	failures []failure     // of this leader
+	failures []failure     // also of earlier terms
 }
 
 // failure records that a replica has not taken over.
@@ -127,6 +127,20 @@ func (h *handover) fail(now time.Duration) {
 	f := &h.failures[i]
 	f.until = now + min(firstPause<<min(f.times, 10), lastPause)
 	f.times++
+}
+
+// reset follows a change of this replica's role. A transfer that has ended the term counts as failed until its replica is known to lead:
+// with a slow disk, that one may lose each election that it begins.
+func (h *handover) reset(now time.Duration) {
+	if h.begun {
+		h.fail(now)
+	}
+	*h = handover{failures: h.failures}
+}
+
+// forgive forgets the failures of a replica, because it leads.
+func (h *handover) forgive(leader uint64) {
+	h.failures = slices.DeleteFunc(h.failures, func(f failure) bool { return f.replica == leader })
 }
 
 // pauses reports whether a replica has failed to take over and must not be asked yet.

@@ -114,6 +114,40 @@ func TestWritesDoNotWaitForAHangingTarget(t *testing.T) {
 	}
 }
 
+// The replica that is to lead ends the term, but gets its votes too late, as with a slow disk. Each such election interrupts the writes, so
+// the pauses between the transfers must grow across terms. They begin anew once that replica has led.
+func TestLostElectionsOfATargetBecomeRare(t *testing.T) {
+	for seed := uint64(1); seed <= short.Choose[uint64](10, 1); seed++ {
+		w := born(t, seed, 3)
+		w.ordered = true
+		w.grow(3)
+		transfers := 0
+		w.hold = func(_, to int, m *message) time.Duration {
+			if m.kind == pb.MsgTimeoutNow && to == 1 {
+				transfers++
+			}
+			if m.kind == pb.MsgVoteResp && to == 1 {
+				return time.Hour
+			}
+			return 0
+		}
+		w.targets = []int{1, 0, 2}
+		w.pass(40 * time.Second)
+		if transfers < 2 || transfers > 10 { // each of two leaders asks at 0, 2, 6, 14 and 30 s
+			t.Fatalf("seed %d: the target was told to lead %d times", seed, transfers)
+		}
+		w.hold = nil
+		w.pass(lastPause)
+		w.until("the target leads", w.settled)
+		w.targets = []int{0, 1, 2}
+		w.until("the first leader is back", w.settled)
+		w.targets = []int{1, 0, 2}
+		if w.pass(firstPause / 2); !w.nodes[1].group.Leading() {
+			t.Fatalf("seed %d: a replica that has led still waits for its earlier failures", seed)
+		}
+	}
+}
+
 // A transfer has failed because its message was lost, and the replica that was to lead is no longer the first target. Reads must not ask a
 // majority for the rest of the term, which may last for weeks.
 func TestALeaderWithoutALeaseIsReplaced(t *testing.T) {
