@@ -30,6 +30,7 @@ type failure struct {
 	replica uint64
 	times   int
 	until   time.Duration // when it may be asked again
+	earlier bool          // it has not failed in this term, so a leader that has to go asks it at once
 }
 
 const (
@@ -126,7 +127,7 @@ func (h *handover) fail(now time.Duration) {
 	}
 	f := &h.failures[i]
 	f.until = now + min(firstPause<<min(f.times, 10), lastPause)
-	f.times++
+	f.times, f.earlier = f.times+1, false
 }
 
 // reset follows a change of this replica's role. A transfer that has ended the term counts as failed until its replica is known to lead:
@@ -136,6 +137,9 @@ func (h *handover) reset(now time.Duration) {
 		h.fail(now)
 	}
 	*h = handover{failures: h.failures}
+	for i := range h.failures {
+		h.failures[i].earlier = true
+	}
 }
 
 // forgive forgets the failures of a replica, because it leads.
@@ -143,9 +147,9 @@ func (h *handover) forgive(leader uint64) {
 	h.failures = slices.DeleteFunc(h.failures, func(f failure) bool { return f.replica == leader })
 }
 
-// pauses reports whether a replica has failed to take over and must not be asked yet.
-func (h *handover) pauses(now time.Duration, replica uint64) bool {
-	return slices.ContainsFunc(h.failures, func(f failure) bool { return f.replica == replica && now < f.until })
+// pauses reports whether a replica has failed to take over and must not be asked yet. For an urgent transfer, only this term counts.
+func (h *handover) pauses(now time.Duration, replica uint64, urgent bool) bool {
+	return slices.ContainsFunc(h.failures, func(f failure) bool { return f.replica == replica && now < f.until && (!urgent || !f.earlier) })
 }
 
 // HandOver asks a voter that is able to lead and has caught up to take over. It reports whether there is such a
@@ -163,7 +167,7 @@ func (g *Group) HandOver(now time.Duration, able func(ident.NodeID) bool) bool {
 // voter is asked.
 func (g *Group) askToLead(now time.Duration, voters []Replica, able func(ident.NodeID) bool) (Replica, bool) {
 	fit := slices.DeleteFunc(slices.Clone(voters), func(r Replica) bool {
-		return r.ID == g.replica || !able(r.Node) || !g.caughtUp(r.ID) || g.handover.pauses(now, r.ID)
+		return r.ID == g.replica || !able(r.Node) || !g.caughtUp(r.ID) || g.handover.pauses(now, r.ID, true)
 	})
 	if len(fit) == 0 {
 		return Replica{}, false
@@ -219,7 +223,7 @@ func (g *Group) handOverToTarget(now time.Duration, targets []ident.NodeID, able
 			continue // this replica may never catch up
 		case !g.caughtUp(r.ID):
 			return CatchingUp, "the replica that should lead is behind"
-		case g.handover.pauses(now, r.ID):
+		case g.handover.pauses(now, r.ID, false):
 			return Settled, n.Short() + " has not taken over and is asked again later"
 		case g.handover.to != r.ID && g.unready(r):
 			return Settled, unreadyReason

@@ -6,6 +6,7 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"github.com/quorddb/quord/internal/base/ident"
 	"github.com/quorddb/quord/internal/base/short"
 )
 
@@ -145,6 +146,32 @@ func TestLostElectionsOfATargetBecomeRare(t *testing.T) {
 		if w.pass(firstPause / 2); !w.nodes[1].group.Leading() {
 			t.Fatalf("seed %d: a replica that has led still waits for its earlier failures", seed)
 		}
+	}
+}
+
+// A leader that has to go, such as a damaged one, does not wait for the pause that its only successor has earned in earlier terms.
+func TestAnUrgentHandoverIgnoresEarlierTerms(t *testing.T) {
+	w := born(t, 1, 3)
+	w.ordered = true
+	w.grow(3)
+	w.hold = func(_, to int, m *message) time.Duration {
+		if m.kind == pb.MsgVoteResp && to == 1 {
+			return time.Hour
+		}
+		return 0
+	}
+	w.targets = []int{1, 0, 2}
+	w.pass(40 * time.Second)
+	w.hold = nil
+	target := w.nodes[1].group
+	w.until("a leader that pauses for long", func() bool {
+		l := w.leader()
+		return l != nil && l.group.handover.pauses(l.mono()+5*time.Second, target.Replica(), false)
+	})
+	l := w.leader()
+	l.do(func() { l.group.HandOver(l.mono(), func(n ident.NodeID) bool { return n == target.cfg.Node }) })
+	if w.pass(time.Second); !target.Leading() {
+		t.Fatal("the only successor was not asked")
 	}
 }
 
