@@ -257,7 +257,7 @@ func TestAnImportWaitsForTheSuccessorOfALeader(t *testing.T) {
 	for _, n := range killed {
 		must(t, n.Start())
 	}
-	ends("evicted")
+	ends("evict") // in the past, or still if the data exceeds the limit
 }
 
 // A node that is down at both ends of an import may have returned in between, led the tablet, and evicted keys.
@@ -339,4 +339,25 @@ func TestAnImportNeedsNoAdvertisedAddressOfItsOwnNode(t *testing.T) {
 	to, ctx := newSite(t, "--advertise", "127.0.0.2"), within(t, 3*time.Minute, "the import")
 	to.do(ctx, t, "CONFIG SET maxmemory 700kb maxmemory-policy allkeys-lru")
 	expect(ctx, t, to.Node, 0, "imported 32 keys", "import", cacheFile(t, 32, 16<<10))
+}
+
+// A small key is written whole, also in place of a large one, so that no eviction can leave a part of it.
+func TestASmallKeyReplacesALargeOneWhole(t *testing.T) {
+	t.Parallel()
+	from, to, ctx := newSite(t), newSite(t), within(t, 3*time.Minute, "the import")
+	from.do(ctx, t, "HSET hash 0 v new v")
+	for i := range 10 {
+		var fields []any
+		for n := 2000 * i; n < 2000*(i+1); n++ {
+			fields = append(fields, n, "v")
+		}
+		must(t, to.db.HSet(ctx, "hash", fields...).Err())
+	}
+	expect(ctx, t, to.Node, 0, "", "import", "--from", from.Addr, "--replace")
+	if got, err := to.db.HGetAll(ctx, "hash").Result(); err != nil || len(got) != 2 || got["new"] != "v" {
+		t.Errorf("the hash has %d fields: %v", len(got), err)
+	}
+	if stats := to.db.Info(ctx, "commandstats").Val(); strings.Contains(stats, "cmdstat_hdel") || !strings.Contains(stats, "cmdstat_hset") {
+		t.Errorf("the hash was changed in place:\n%s", stats)
+	}
 }

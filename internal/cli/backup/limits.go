@@ -112,26 +112,43 @@ func Limits(ctx context.Context, c *target.Quord, exact bool) (whole admin.Limit
 		err = client.Pause(ctx, target.ReportDelay)
 	}
 	if err == nil && whole.MaxMemory > 0 {
-		err = target.Retry(ctx, c.Patience, func() (again bool, err error) {
-			var status struct{ Tablets admin.TabletCounts }
-			err = c.Ask(ctx, &status, "QUORD.STATUS")
-			if whole.Bytes, whole.Counted = status.Tablets.Bytes, 100; status.Tablets.Unreported > 0 {
-				whole.Counted = 0
-			}
-			return exact && whole.Counted < 100, err
-		})
+		whole.Bytes, whole.Counted, err = askSize(ctx, c, exact && evicts(whole.MaxMemory, whole.Policy))
 	}
 	return whole, keyspaces, err
 }
 
+// askSize returns the bytes of all data, and the percentage of the tablets that they include. With wait, it waits for the leaders of the
+// others as long as the patience lasts.
+func askSize(ctx context.Context, c *target.Quord, wait bool) (bytes int64, counted int, err error) {
+	var status struct{ Tablets admin.TabletCounts }
+	t := &status.Tablets
+	err = target.Retry(ctx, c.Patience, func() (again bool, err error) {
+		err = c.Ask(ctx, &status, "QUORD.STATUS")
+		return wait && err == nil && t.Unreported > 0, err
+	})
+	if t.Unreported > 0 {
+		return t.Bytes, 100 * (t.Total - t.Unreported) / t.Total, err
+	}
+	return t.Bytes, 100, err
+}
+
 func askLimited(ctx context.Context, c *target.Quord, exact bool) ([]admin.Keyspace, error) {
-	for begun := time.Now(); ; {
-		waited := time.Since(begun)
+	for begun, hasCache := time.Now(), false; ; {
+		waited, counted := time.Since(begun), 100
+		if hasCache { // its size lacks the last writes of a leader that has died
+			var err error
+			if _, counted, err = askSize(ctx, c, false); err != nil {
+				return nil, err
+			}
+		}
 		var list admin.Keyspaces
 		if err := c.Ask(ctx, &list, "QUORD.KEYSPACE", "LIST"); err != nil {
 			return nil, fmt.Errorf("read the limits of the keyspaces: %w", err)
 		}
 		all := slices.DeleteFunc(list.Keyspaces, func(k admin.Keyspace) bool { return k.Limit == nil || k.Limit.MaxMemory == 0 })
+		for _, k := range all {
+			k.Limit.Counted, hasCache = min(k.Limit.Counted, counted), hasCache || evicts(k.Limit.MaxMemory, k.Limit.Policy)
+		}
 		unsure := slices.ContainsFunc(all, func(k admin.Keyspace) bool { return k.Limit.Counted < 100 || waited < target.ReportDelay })
 		if !exact || !unsure || waited > c.Patience {
 			return all, nil

@@ -144,13 +144,22 @@ func TestADeletedKeyIsNoEviction(t *testing.T) {
 // The size of the data lacks the tablets without a leader, so it does not prove that the restored keys had room.
 func TestALeaderlessTabletHidesNoEviction(t *testing.T) {
 	short.Skip(t, short.RealTime)
-	c := newTarget(t)
-	c.locked(func() {
-		c.maxMemory, c.bytes = "10000", 9000
-		c.before["QUORD.STORE a2"] = func() { c.locked(func() { delete(c.keys, "a1"); c.leaderless = 3 }) }
-	})
-	if got := c.try(RestoreOptions{Only: keysOf("a")}); !strings.Contains(got, "has evicted 1 of the restored keys") {
-		t.Error(got)
+	cache := admin.Keyspace{Prefix: "a", DB: -1, Limit: &admin.Limit{MaxMemory: 10000, Policy: "allkeys-lru", Bytes: 9000, Counted: 100}}
+	for name, limit := range map[string]func(*fakeTarget){
+		"the cluster": func(c *fakeTarget) { c.maxMemory, c.bytes = "10000", 9000 },
+		"a keyspace":  func(c *fakeTarget) { c.keyspaces = []admin.Keyspace{cache} },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := newTarget(t)
+			c.locked(func() {
+				limit(c)
+				c.before["QUORD.STORE a2"] = func() { c.locked(func() { delete(c.keys, "a1"); c.leaderless = 12 }) }
+			})
+			if got := c.try(RestoreOptions{Only: keysOf("a")}); !strings.Contains(got, "has evicted 1 of the restored keys") {
+				t.Error(got)
+			}
+		})
 	}
 }
 

@@ -106,6 +106,11 @@ func (c *fakeTarget) answer(s *session, words []string) string {
 	case "QUORD.RING":
 		return mapReply(admin.Ring{Cluster: ownCluster})
 	case "QUORD.KEYSPACE":
+		if c.leaderless > 0 && len(c.keyspaces) > 0 {
+			k, l := c.keyspaces[0], *c.keyspaces[0].Limit
+			k.Limit, l.Bytes = &l, 0
+			return mapReply(admin.Keyspaces{Keyspaces: []admin.Keyspace{k}})
+		}
 		return mapReply(admin.Keyspaces{Keyspaces: c.keyspaces})
 	case "QUORD.LEDGER":
 		return "%0\r\n"
@@ -113,7 +118,7 @@ func (c *fakeTarget) answer(s *session, words []string) string {
 		var status admin.Status
 		status.Upgrade.Format, status.Backups.Restore, status.Tablets.Bytes = int(c.format), c.unfinished, c.bytes
 		if c.leaderless > 0 {
-			c.leaderless, status.Tablets = c.leaderless-1, admin.TabletCounts{Unreported: 1}
+			c.leaderless, status.Tablets = c.leaderless-1, admin.TabletCounts{Total: 1, Unreported: 1}
 		}
 		return mapReply(status)
 	case "CONFIG":

@@ -41,9 +41,9 @@ type Differ struct {
 	large *large // the key of several parts that is being compared
 	quick bool   // compare only the ends of large lists, see Renew
 
-	// These are for Incomplete.
-	merged  func(*Key) // is called for each key that is changed in place; may be nil
-	horizon int64      // fields of a large hash that expire until this Unix time in milliseconds are not compared
+	// These are for Incomplete, and may be nil.
+	merged func(*Key)       // is called for each key that is changed in place
+	isDue  func(int64) bool // fields of a large hash with such an expiry are not compared
 }
 
 // Add compares a key of From, or the next part of a large one, now or in a later call. The caller must not change the key. Add
@@ -55,7 +55,7 @@ func (d *Differ) Add(ctx context.Context, k *Key) error {
 			return err
 		}
 	}
-	if k.More || k.Partial || k.needsChunks() {
+	if k.isLarge() {
 		return d.part(ctx, k)
 	}
 	d.small = append(d.small, k)
@@ -67,6 +67,9 @@ func (d *Differ) Add(ctx context.Context, k *Key) error {
 	}
 	return nil
 }
+
+// isLarge reports whether a key takes several commands, and so is changed in place.
+func (k *Key) isLarge() bool { return k.More || k.Partial || k.needsChunks() }
 
 func (d *Differ) note(k *Key) {
 	isSketch := k.Type.family() == Filter && k.Refused == nil
@@ -97,7 +100,7 @@ func (d *Differ) Renew(ctx context.Context, names []string) error {
 	}
 	err := d.From.readAll(ctx, slices.Clone(names), func(k *Key) error {
 		delete(gone, k.Name)
-		if k.More || k.Partial || k.needsChunks() {
+		if k.isLarge() {
 			return d.Add(ctx, k)
 		}
 		d.note(k)
@@ -207,29 +210,38 @@ func (d *Differ) compare(ctx context.Context) error {
 	}
 	var same []string
 	for _, k := range d.small {
-		switch {
-		case several[k.Name]: // the value may be equal, because servers divide it in different ways
-			if err = d.part(ctx, k); err == nil || errors.Is(err, ErrSkip) {
-				err = d.finish(ctx)
+		if several[k.Name] {
+			if equal[k.Name], err = d.sameInParts(ctx, k); err != nil {
+				return err
 			}
-		case equal[k.Name]:
+		}
+		if equal[k.Name] {
 			same = append(same, k.Name)
 			d.Same()
-		default:
-			if d.Written != nil {
-				d.Written(k.ExpiresAt)
-			}
-			_, found := equal[k.Name]
-			d.noteDifferent(k.Name, found)
-			err = d.Writer.Write(ctx, k)
+			continue
 		}
-		if err != nil {
+		if d.Written != nil {
+			d.Written(k.ExpiresAt)
+		}
+		_, found := equal[k.Name]
+		d.noteDifferent(k.Name, found)
+		if err := d.Writer.Write(ctx, k); err != nil {
 			return err
 		}
 	}
 	clear(d.small)
 	d.small, d.bytes = d.small[:0], 0
 	return d.Copied.Adopt(ctx, d.From.Database, same)
+}
+
+// sameInParts compares a small key of which To returns several parts. It may be equal, because servers divide values in different ways.
+func (d *Differ) sameInParts(ctx context.Context, k *Key) (same bool, err error) {
+	dry := d.dry()
+	dry.Same = func() { same = true }
+	if err = dry.part(ctx, k); err == nil || errors.Is(err, ErrSkip) {
+		err = dry.finish(ctx)
+	}
+	return same, err
 }
 
 // noteDifferent calls Replaced if To has a key, and otherwise Added.

@@ -246,7 +246,7 @@ func (d *Differ) differentElements(ctx context.Context, k *Key) (*Key, error) {
 	for i, v := range values {
 		e := k.element(i)
 		expiry := k.FieldExpiresAt[e[0]]
-		if k.sameValue(e, v) && expiry == other.FieldExpiresAt[e[0]] || 0 < expiry && expiry <= d.horizon {
+		if k.sameValue(e, v) && expiry == other.FieldExpiresAt[e[0]] || d.isDue != nil && d.isDue(expiry) {
 			continue
 		}
 		if out.Elements = append(out.Elements, e...); expiry > 0 {

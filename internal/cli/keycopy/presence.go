@@ -3,6 +3,7 @@ package keycopy
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/quorddb/quord/internal/redis/search/catalog"
 )
@@ -42,23 +43,34 @@ func (d *Differ) Lacking(ctx context.Context, names []string, at int64) (lacking
 	return lacking, err
 }
 
-// Incomplete returns those of some large keys of From that To has with other contents. A copy changes such a key in place, so an eviction
-// between two commands leaves only the later parts. Like Lacking it ignores what expires until a time, and writes nothing.
-func (d *Differ) Incomplete(ctx context.Context, names []string, at int64) (incomplete []string, err error) {
-	dry := &Differ{From: d.From, To: d.To, Same: func() {}, horizon: at, Writer: &Writer{
-		Ask:     func(context.Context, int, [][]any) ([]any, error) { return nil, nil },
-		Refused: func(context.Context, int, string, error) error { return nil },
-	}}
+// Incomplete returns the large keys among names that To has with other contents. A copy changes such a key in place, so an eviction between
+// two commands leaves only the later parts. Keys and fields that expire within margin are left out. Incomplete writes nothing.
+func (d *Differ) Incomplete(ctx context.Context, names []string, margin time.Duration) (incomplete []string, err error) {
+	dry := d.dry()
+	dry.isDue = func(at int64) bool { return at != 0 && at <= time.Now().Add(margin).UnixMilli() }
 	dry.merged = func(k *Key) {
-		if k.ExpiresAt == 0 || k.ExpiresAt > at {
+		if !dry.isDue(k.ExpiresAt) {
 			incomplete = append(incomplete, k.Name)
 		}
 	}
-	err = d.From.readAll(ctx, slices.Clone(names), func(k *Key) error { return dry.Add(ctx, k) })
+	err = d.From.readAll(ctx, slices.Clone(names), func(k *Key) error {
+		if !k.isLarge() {
+			return nil
+		}
+		return dry.Add(ctx, k)
+	})
 	if err == nil {
 		err = dry.Flush(ctx)
 	}
 	return incomplete, err
+}
+
+// dry returns a Differ that compares the same servers, and writes nothing.
+func (d *Differ) dry() *Differ {
+	return &Differ{From: d.From, To: d.To, Same: func() {}, Writer: &Writer{
+		Ask:     func(context.Context, int, [][]any) ([]any, error) { return nil, nil },
+		Refused: func(context.Context, int, string, error) error { return nil },
+	}}
 }
 
 // lastsBeyond reports whether something of this part of a key is left after a time.

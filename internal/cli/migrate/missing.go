@@ -162,7 +162,7 @@ func (r *Mirror) findAbsent(ctx context.Context, from keycopy.Private) error {
 			names = slices.DeleteFunc(names, func(name string) bool { return r.refused[changedKey{database, name}] != nil })
 			var incomplete []string
 			if noDatabase == nil {
-				incomplete, err = d.Incomplete(ctx, names, now()+expiresSoon.Milliseconds())
+				incomplete, err = d.Incomplete(ctx, names, expiresSoon)
 			}
 			if noDatabase == nil && err == nil {
 				names, err = d.Lacking(ctx, names, now()+expiresSoon.Milliseconds())
