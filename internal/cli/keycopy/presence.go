@@ -47,7 +47,7 @@ func (d *Differ) Lacking(ctx context.Context, names []string, at int64) (lacking
 // two commands leaves only the later parts. Keys and fields that expire within margin are left out. Incomplete writes nothing.
 func (d *Differ) Incomplete(ctx context.Context, names []string, margin time.Duration) (incomplete []string, err error) {
 	dry := d.dry()
-	dry.isDue = func(at int64) bool { return at != 0 && at <= time.Now().Add(margin).UnixMilli() }
+	dry.isDue = func(at int64) bool { return at != 0 && at <= d.To.Now()+margin.Milliseconds() }
 	dry.merged = func(k *Key) {
 		if !dry.isDue(k.ExpiresAt) {
 			incomplete = append(incomplete, k.Name)
