@@ -64,7 +64,7 @@ func (c *Carts) pause(chance *rand.Rand) {
 			return
 		}
 		m := c.w.serving(chance)
-		if m == nil {
+		if m == nil || m.retired { // its disk is about to be lost, and may be the only one that a hint reaches
 			c.pause(chance)
 			return
 		}
@@ -137,3 +137,6 @@ func (w *World) waitingHints() string {
 	}
 	return ""
 }
+
+// mayHoldHints reports whether a machine has hints, or does not run, so that nobody can tell.
+func mayHoldHints(m *Machine) bool { return m.proc == nil || m.proc.core.Hints().Held() > 0 }

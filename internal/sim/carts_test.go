@@ -28,3 +28,16 @@ func TestCartsSurvivePartitions(t *testing.T) {
 		t.Errorf("only %d writes became hints", hints)
 	}
 }
+
+// A node that is cut off has the only copy of its hints, so the fault that takes its disk must leave it none.
+func TestARollbackTakesNoHints(t *testing.T) {
+	for _, seed := range []uint64{49, *firstSeed} { // the first one rolls a disk back during a partition
+		res := newRun(t, Options{
+			Config: Config{Seed: seed, Tablets: 4, Quiet: true}, Nodes: 4, Clients: 1, Shoppers: 4, Think: 30 * ms,
+			Mix: newMix(t, "rollback,split,isolate"), Length: 30 * time.Second,
+		})
+		for _, v := range res.Violations {
+			t.Errorf("seed %d: %v", seed, v)
+		}
+	}
+}

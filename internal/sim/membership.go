@@ -174,13 +174,13 @@ func rollback(r *run, f Fault) {
 	var restore func()
 	// Before the restore, all other nodes must have heard from the node itself how much it has written; a node that was
 	// down all the while would accept the copy. The node must have written something since the copy, and the others
-	// must have heard of it. And no tablet may need its replicas, because writes since the copy are lost for good.
+	// must have heard of it. And no tablet may need its replicas or its hints, because writes since the copy are lost for good.
 	patience := 60
 	restore = func() {
 		if m.dir.id != id || m.retired || r.phase != "faults" {
 			return
 		}
-		if r.w.now < news+3*sec || !r.w.acquainted(m) || !r.w.dispensable(m) {
+		if r.w.now < news+3*sec || !r.w.acquainted(m) || !r.w.dispensable(m) || r.carts != nil && mayHoldHints(m) {
 			patience--
 			if patience > 0 {
 				r.w.after(sec, restore)
