@@ -60,8 +60,6 @@ func TestLeaderZones(t *testing.T) {
 		t.Errorf("a command across tablets took %v", slices.Max(took))
 	}
 
-	// The far node gets all entries, so it could win each election. Its promises to leases end too: they would make it ignore a pre-vote.
-	w.run(2 * time.Second)
 	w.nodes[1].Kill()
 	for range 100 {
 		w.run(30 * time.Millisecond)
