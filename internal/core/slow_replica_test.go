@@ -35,16 +35,23 @@ func (w *world) keepBusy(d time.Duration, wanted func(admin.Status) bool) (s adm
 
 func threeAreHealthy(s admin.Status) bool { return s.Healthy && s.Nodes.Up == 3 }
 
+// withSlowReplica returns a busy tablet whose third replica has a slow disk, and the machine of that replica.
+func withSlowReplica(t *testing.T, seed uint64) (*world, *sim.Machine) {
+	t.Helper()
+	w := newCluster(t, sim.Config{Seed: seed, Tablets: 1, Zones: 3, Meanwhile: []driver.Meanwhile{driver.Turns}}, 2)
+	slow := w.joinFollower()
+	slow.SteadyDisk(200 * time.Millisecond)
+	if s := w.keepBusy(30*time.Second, threeAreHealthy); !threeAreHealthy(s) {
+		t.Fatalf("seed %d: the slow node does not become a replica: %q", seed, s.Why)
+	}
+	return w, slow
+}
+
 // A replica on a slow disk always lacks the entries of its last syncs. It must still become a voter and count as one, but only while it
 // keeps pace.
 func TestASlowReplicaOfABusyTabletCounts(t *testing.T) {
 	for _, seed := range []uint64{1406, 1407, 1408} {
-		w := newCluster(t, sim.Config{Seed: seed, Tablets: 1, Zones: 3, Meanwhile: []driver.Meanwhile{driver.Turns}}, 2)
-		slow := w.joinFollower()
-		slow.SteadyDisk(200 * time.Millisecond)
-		if s := w.keepBusy(30*time.Second, threeAreHealthy); !threeAreHealthy(s) {
-			t.Fatalf("seed %d: the slow node does not become a replica: %q", seed, s.Why)
-		}
+		w, slow := withSlowReplica(t, seed)
 		if s := w.keepBusy(3*time.Second, func(s admin.Status) bool { return !threeAreHealthy(s) }); !threeAreHealthy(s) {
 			t.Fatalf("seed %d: the slow node does not stay a replica: %q", seed, s.Why)
 		}
@@ -121,12 +128,7 @@ func TestTheProbesCountASlowReplica(t *testing.T) {
 // The replica takes over when the writes end.
 func TestALeaderDoesNotWaitForASlowSuccessor(t *testing.T) {
 	for _, seed := range []uint64{1406, 1407, 1408} {
-		w := newCluster(t, sim.Config{Seed: seed, Tablets: 1, Zones: 3, Meanwhile: []driver.Meanwhile{driver.Turns}}, 2)
-		slow := w.joinFollower()
-		slow.SteadyDisk(200 * time.Millisecond)
-		if s := w.keepBusy(30*time.Second, threeAreHealthy); !threeAreHealthy(s) {
-			t.Fatalf("seed %d: the slow node does not become a replica: %q", seed, s.Why)
-		}
+		w, slow := withSlowReplica(t, seed)
 		w.change(w.nodes[0], leaderZones(w.nodes[0].Core().Membership().Registry().Zone(slow.Node())))
 		w.keepBusy(3*time.Second, func(admin.Status) bool { return false }) // until all reports are about the new order
 		if s := w.keepBusy(30*time.Second, threeAreHealthy); !threeAreHealthy(s) {
